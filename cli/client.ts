@@ -45,7 +45,7 @@ async function* prepend(text: string, input: AsyncGenerator<Buffer>): AsyncGener
   yield* input;
 }
 
-/** Runs an action while holding a member's lease, so that no run changes the member in the meantime. */
+/** Runs an action while holding the lease (an expiring lock) on a member, so that no `pulumi up` interferes. */
 async function withMemberLease<Result>(
   clusters: Outputs[],
   member: string,

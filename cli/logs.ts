@@ -12,7 +12,7 @@ export interface JournalOptions {
   to: Writable;
 }
 
-/** Prints the systemd journal of a member's database. Returns whether Ctrl-C interrupted it. */
+/** Prints the systemd journal of a member's database. Returns true if the user stopped it with Ctrl-C. */
 export async function printJournal(
   clusters: Outputs[],
   member: string,

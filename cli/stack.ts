@@ -26,7 +26,7 @@ interface Resource {
   delete?: boolean;
 }
 
-/** Reads the clusters from the stack's state. Returns only the cluster with the given name, if there is one. */
+/** Reads the clusters from the stack's state. If `clusterName` is given, returns only that cluster. */
 export async function readClusters(where: StackLocation, clusterName?: string): Promise<Outputs[]> {
   const all = (await exportResources(where)).filter((each) => !each.delete && each.outputs);
   const clusters = all.filter((each) => each.type === clusterType);
@@ -47,7 +47,10 @@ export async function readClusters(where: StackLocation, clusterName?: string): 
   });
 }
 
-/** Adds the members, SSH keys and images of unfinished runs, which were either killed or are still running. */
+/**
+ * Updates a cluster's state with the runs of `pulumi up` that were killed or are still in progress. Such runs may have
+ * added members, or changed SSH keys, flavors and images.
+ */
 function withUnfinishedRuns(state: Outputs, journal: Journal): Outputs {
   const runs = interruptedRuns(state, { unfinished: entriesOf(journal) });
   if (runs.length === 0) return state;
@@ -55,7 +58,7 @@ function withUnfinishedRuns(state: Outputs, journal: Journal): Outputs {
   return { ...afterInterruption(state, runs, []), members: runs.at(-1)!.members, failure };
 }
 
-/** Returns a cluster's members, including leaving members whose removal no run has confirmed yet. */
+/** Returns a cluster's members, including those that are still being removed. */
 export const membersIncludingLeaving = (state: Outputs): Member[] => [
   ...state.members,
   ...leavingMembersOf(state, state.known),
@@ -74,7 +77,7 @@ export function findClusterOfMember(clusters: Outputs[], member: string): Output
 /** The SSH connection timeout. It is short, because a user is waiting for the result. */
 const connectTimeoutSeconds = 10;
 
-/** Returns a cluster's run context and SSH connections, based on its stored state. The caller must close `guests`. */
+/** Sets up SSH access to a cluster's members from its stored state. The caller must close the returned `guests`. */
 export const connectToCluster = (state: Outputs, log: (line: string) => void): ReturnType<typeof reach> =>
   reach(state, {
     leaving: leavingMembersOf(state, state.known),
@@ -112,7 +115,7 @@ function describeExportFailure({ code, stderr = "" }: { code?: unknown; stderr?:
   return `pulumi stack export: ${cause}${hint}`;
 }
 
-/** The key that marks special objects in Pulumi's state, and the value of that key for a secret. */
+/** Pulumi's magic strings for a secret in the state: the signature key, and its value for secrets. */
 const [signature, secret] = ["4dabf18193072939515e22adb298388d", "1b47061264138c4ac30d75fd1eb44270"];
 
 /** Returns a state value with every secret, at any depth, replaced by its plaintext. */

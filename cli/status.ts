@@ -14,7 +14,7 @@ import { observe } from "../provider/run/reconcile";
 import { memberNamesOf, type Member } from "../provider/planning/spec";
 import { membersIncludingLeaving, stackFlags, connectToCluster, type StackLocation } from "./stack";
 
-/** The fraction of a volume in use from which `status` reports a problem. */
+/** `status` reports a problem when at least this fraction of a volume is in use. */
 const diskUsageThreshold = 0.9;
 
 /** A cluster's current status, as `--json` prints it. Keys may be added, but existing ones must not change. */
@@ -23,10 +23,10 @@ export interface ClusterStatus {
   datastore: string;
   /** Whether the cluster is healthy, which means that `wrong` is empty. */
   well: boolean;
-  /** The description of the run that is currently changing the cluster, taken from its lease. */
+  /** A description of the run that is changing the cluster right now, or null if no run holds the lock. */
   underWay: string | null;
   members: MemberStatus[];
-  /** The steps that the next run would perform. Empty while a run is in progress, or if the next run would refuse. */
+  /** The steps that the next `pulumi up` would perform. Empty if a run is in progress, or if planning is refused. */
   plan: string[];
   /** The violations of `locality` and `availabilityZones` that the last run or refresh found. */
   warnings: string[];
@@ -41,7 +41,7 @@ interface Disk {
 export interface MemberStatus {
   name: string;
   address: string;
-  /** Whether the member is being removed, and no run has confirmed its removal yet. */
+  /** Whether the member is still being removed from the cluster. */
   leaving: boolean;
   role: string;
   state: string;
@@ -66,7 +66,7 @@ interface NextPlan {
   refused?: string;
 }
 
-/** Inspects all members of a cluster in parallel, and returns its status. Changes nothing and takes no lease. */
+/** Inspects all members of a cluster in parallel, and returns its status. Changes nothing and takes no lock. */
 export async function inspectCluster(
   state: Outputs,
   where: StackLocation,
@@ -106,7 +106,7 @@ export async function inspectCluster(
   }
 }
 
-/** Returns the description of the run that holds a member's lease. Empty if there is none or it cannot be read. */
+/** Describes the run that holds the lock on a member. Returns "" if the member is unlocked or cannot be checked. */
 const leaseHolderOf = (cluster: RunContext<unknown>, name: string): Promise<string> =>
   cluster
     .guest(name)
@@ -136,7 +136,7 @@ function clusterProblems(
   return wrong;
 }
 
-/** Returns the steps that the planner would produce from the current state, or its refusal. */
+/** Returns the steps that the next `pulumi up` would perform, or the reason why it would be refused. */
 async function planNextRun(datastore: AnyDatastore, cluster: RunContext<unknown>, state: Outputs): Promise<NextPlan> {
   const observed = await observe(datastore, cluster);
   const pending = findPendingServerChanges(
@@ -208,7 +208,7 @@ function memberProblems(
   return wrong;
 }
 
-/** Returns the `ssh` command line with which a user who has the key can run a command on a member as root. */
+/** Returns an `ssh` command line that the user can copy to run a command on a member as root. */
 function sshCommandLine({ user, bastion }: SshAccess, address: string, command: string): string {
   const args = [`${user}@${address}`, user === "root" ? command : `sudo ${command}`];
   if (bastion) args.unshift("-J", `${bastion.user}@${hostOf(bastion)}`);

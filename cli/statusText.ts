@@ -4,7 +4,7 @@ import { formatTable } from "./table";
 
 type Style = Parameters<typeof styleText>[0];
 
-/** Replaces control characters in text from a member with spaces, so that the terminal does not interpret them. */
+/** Replaces control characters with spaces, so that the terminal does not interpret those in a member's output. */
 export const stripControlCharacters = (value: string): string => value.replace(/\p{Cc}+/gu, " ");
 
 /** Formats a cluster's status for the terminal: a table of members, then each problem with its suggested command. */

@@ -19,9 +19,11 @@ const inheritParentAliases: pulumi.ResourceTransformation = ({ type, name, props
 };
 
 /**
- * Returns component options that pass the component's aliases on to its children, so that moving the component keeps
- * its servers and volumes. The engine normally does this itself, but not once it has registered the component under its
- * new URN, for example in a run that was refused because the alias was missing.
+ * Returns component options that pass the component's aliases on to its children. A component that moves to another
+ * parent then keeps its servers and volumes.
+ *
+ * The Pulumi engine normally passes aliases on itself. It stops doing so once the state has the component's new URN,
+ * which happens even in a run that is refused for a missing alias.
  */
 export const withInheritedAliases = (opts: pulumi.ComponentResourceOptions = {}): pulumi.ComponentResourceOptions => ({
   ...opts,

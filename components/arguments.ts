@@ -21,8 +21,8 @@ export const Unsafe = {
    */
   UnderThreeMembers: "under-three-members",
   /**
-   * Allows an even number of members. The cluster tolerates no more failures than with one member fewer, and a network
-   * partition into equal halves stops both.
+   * Allows an even number of members. Such a cluster tolerates no more failures than a cluster with one member fewer.
+   * If a network partition splits it into equal halves, both halves stop.
    */
   EvenMembers: "even-members",
   /**
@@ -51,7 +51,7 @@ export interface VolumeArgs {
    */
   size: pulumi.Input<number>;
   /**
-   * Cinder volume type. After a change, an existing member gets the new type only when you list it in `replace`, one
+   * Cinder volume type. Changing it does not affect an existing member until you list that member in `replace`, one
    * member per `pulumi up`. The member then gets a new server and an empty volume, and copies its data from the other
    * members. Removing this argument leaves existing volumes unchanged.
    *
@@ -116,7 +116,7 @@ export interface AccessArgs {
    */
   hostKeys?: pulumi.Input<Record<string, pulumi.Input<string>>>;
   /**
-   * Networks from which port 22 of the members can be reached, as CIDRs. Logging in always requires the key.
+   * Networks that may connect to the members' SSH port (22), as CIDRs. Logging in always requires the SSH key.
    *
    * @default `["0.0.0.0/0"]`
    */
@@ -159,8 +159,8 @@ export interface MemberOverrideArgs {
 /** Options for rolling changes, such as restarts, resizes and rebuilds. */
 export interface RolloutArgs {
   /**
-   * Whether a change of settings, flavor, image or version is first applied to the last member only. The next `pulumi
-   * up` applies it to the other members.
+   * Whether to try a change on one member first. This applies to changes of settings, flavor, image and version. The
+   * first `pulumi up` changes only the last member, and the next `pulumi up` changes the other members.
    *
    * @default `false`
    */
@@ -172,13 +172,14 @@ export interface RolloutArgs {
    */
   pauseSeconds?: number;
   /**
-   * Number of members that may be unavailable at the same time during a restart, resize or rebuild, at least 1. A value
-   * is refused if one additional failure would cost the cluster its majority. A faulty change can take down this many
-   * members before the rollout stops.
+   * Number of members that may be unavailable at the same time during a restart, resize or rebuild, at least 1. A
+   * faulty change can take down this many members before the rollout stops. A value above 1 is refused unless the
+   * cluster would keep its majority even if one more member failed.
    *
-   * Galera needs 7 members for a value of 2, and 9 members for a value of 3. Its members stop in parallel but rejoin
-   * one at a time, so that only one state transfer runs at once. Redis takes down at most one member of each shard;
-   * without replicas, its shards have the same limits as Galera's members.
+   * - Galera needs 7 members for a value of 2, and 9 members for a value of 3. Its members stop in parallel but rejoin
+   *   one at a time, so that only one state transfer runs at once.
+   * - Redis takes down at most one member of each shard. Without replicas, it needs 7 shards for a value of 2, and 9
+   *   shards for a value of 3.
    *
    * @default `1`
    */
@@ -186,8 +187,8 @@ export interface RolloutArgs {
 }
 
 /**
- * Arguments common to all cluster types. Once the first `pulumi up` has started, `network`, `locality` and the
- * `networks` of existing members cannot change.
+ * Arguments common to all cluster types. These cannot change once the first `pulumi up` has started: `network`,
+ * `locality`, and the additional `networks` of an existing member.
  */
 export interface BasicClusterArgs {
   /**
@@ -206,9 +207,11 @@ export interface BasicClusterArgs {
   /** The volume on which each member stores its data. */
   volume: VolumeArgs;
   /**
-   * Availability zones to which the members are assigned round-robin. After a change, an existing member moves to its
-   * new zone only when you list it in `replace`, one member per `pulumi up`. List the first member in the same update
-   * as the change; each preview shows which members have yet to move. Cassandra's zones cannot change.
+   * Availability zones to which the members are assigned round-robin. Cassandra's zones cannot change.
+   *
+   * Changing the zones does not move existing members by itself. To move a member, list it in `replace`, one member per
+   * `pulumi up`. The update that changes the zones must already list one member. Each preview shows which members still
+   * have to move.
    *
    * @default Nova chooses the zones.
    */
@@ -235,21 +238,23 @@ export interface BasicClusterArgs {
    */
   memberOverrides?: Record<string, MemberOverrideArgs>;
   /**
-   * Names of members to remove. When the cluster shrinks, these members leave; when its size is unchanged, new members
-   * replace them. Keep the names in the list permanently.
+   * Names of members to remove. Keep the names in the list permanently. If you also reduce the cluster's size, these
+   * are the members that are removed. If the size stays the same, new members take their place.
    *
-   * @default `[]`, so the members with the highest numbers leave when the cluster shrinks.
+   * @default `[]`, so the members with the highest numbers are removed when the cluster shrinks.
    */
   without?: string[];
   /**
-   * Name of one member whose server is recreated, in the zone that the arguments now assign to it. All other members
-   * must be running. The member keeps its address. It also keeps its volume, unless `volume.type` asks for another
-   * type: then it copies its data from the other members, and the previous volume is kept or deleted according to
-   * `volume.keep`.
+   * Name of one member whose server is to be recreated. All other members must be running. The new server is created in
+   * the zone that the arguments now assign to the member, and has the same address.
    *
-   * The server is stopped first, and Nova powers it off if that takes too long. Replacement is therefore refused if the
-   * other members would have no majority, for the only member of a shard, and for the primary of a Redis shard. To
-   * promote a replica first, change `restartTrigger`.
+   * The member keeps its volume, unless `volume.type` asks for another type. In that case it gets a new volume and
+   * copies its data from the other members. `volume.keep` determines whether the previous volume is kept.
+   *
+   * The old server is stopped first, and Nova powers it off if that takes too long. Replacement is therefore refused:
+   * - if the other members would have no majority;
+   * - for the only member of a shard;
+   * - for the primary of a Redis shard. To promote a replica first, change `restartTrigger`.
    *
    * Removing the name has no effect. To replace the same member again, remove the name, run `pulumi up`, and add it
    * again.
@@ -258,8 +263,9 @@ export interface BasicClusterArgs {
    */
   replace?: string[];
   /**
-   * Names of leaving members that are permanently unreachable. The cluster must already be running without them. A
-   * member that still responds leaves in the normal way. Vertica cannot remove an unreachable node.
+   * Names of permanently unreachable members, to be removed without their cooperation. List only members that you are
+   * also removing from the cluster, for example with `without`. The cluster must already be running without them. A
+   * member that still responds is removed in the normal way. Vertica cannot remove an unreachable node.
    *
    * @default `[]`
    */
@@ -293,14 +299,15 @@ export interface BasicClusterArgs {
    */
   allowUnsafe?: Unsafe[];
   /**
-   * Entry of `clouds.yaml` for the Nova calls that this package makes itself. It calls Nova to change the `flavor`, the
-   * `image` or the SSH key, because Pulumi's OpenStack resources would change all servers at once.
+   * Name of the `clouds.yaml` entry with which this package logs in to Nova. The package calls Nova directly to change
+   * the `flavor`, the `image` or the SSH key, because Pulumi's OpenStack resources would change all servers at once.
    *
    * Secrets are never copied from the OpenStack provider. If they are not in `clouds.yaml`, set `OS_PASSWORD` or the
    * variable for your kind of login.
    *
-   * @default The login of the servers' OpenStack provider: the arguments of an explicit provider, or else the stack's
-   * configuration. Missing values come from `OS_CLOUD`, `OS_AUTH_URL` and the other `OS_` variables.
+   * @default The login settings of the OpenStack provider that manages the servers. These are the arguments of an
+   * explicit provider, or else the stack's configuration. Missing values come from `OS_CLOUD`, `OS_AUTH_URL` and the
+   * other `OS_` variables.
    */
   cloud?: pulumi.Input<string>;
   /**
@@ -319,8 +326,8 @@ export interface BasicClusterArgs {
    */
   state?: State;
   /**
-   * While true, the package changes nothing on the servers, so that people can work on them. A change that would affect
-   * them is refused, a refresh starts nothing, and Galera's automatic recovery is paused.
+   * Maintenance mode, in which the package changes nothing on the servers, so that people can work on them. A change
+   * that would affect the servers is refused. A refresh starts nothing, and Galera's automatic recovery is paused.
    *
    * @default `false`
    */

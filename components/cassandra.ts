@@ -90,7 +90,7 @@ export class CassandraCluster extends pulumi.ComponentResource {
    * the members.
    */
   declare readonly caCertificate: pulumi.Output<string>;
-  /** The last change, as a map from its title to its steps in order. */
+  /** The plan of the last change. The only key is a summary of the change, and its value lists the steps in order. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
   /**
    * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs

@@ -41,9 +41,11 @@ async function machinesAreUnchanged(
 }
 
 /**
- * Looks up the flavors, images, networks, zones and quotas that a cluster needs, if any server or volume is to be
- * created or changed. A fact is omitted if the cloud does not return it, for example because a permission is missing.
- * The servers' previous flavors are looked up too, so that a resize can be compared with them.
+ * Looks up the flavors, images, networks, zones and quotas that a cluster needs. The servers' previous flavors are
+ * included, so that a resize can be compared with them.
+ *
+ * Nothing is looked up if no server or volume changes. A result is omitted if the cloud does not return it, for example
+ * because a permission is missing.
  */
 export async function lookUpCloudFacts(
   args: ClusterArgs,
@@ -140,8 +142,10 @@ const specifiesZone = ({ availabilityZones, memberOverrides = {} }: ClusterArgs)
   availabilityZones !== undefined || Object.values(memberOverrides).some(({ zone }) => zone !== undefined);
 
 /**
- * Resolves a network to its id. If the lookup fails, returns the name, with which no port can be created. New members
- * have been refused by then, and for existing members the cloud's error shows the name.
+ * Returns the id of a network that is given by name or id.
+ *
+ * If the lookup fails, the name is returned unchanged. That is safe, because the requirement checks have then already
+ * refused any new member. For an existing member, creating a port fails with a cloud error that shows the name.
  */
 export async function resolveNetworkId(network: string, parent: pulumi.Resource): Promise<string> {
   if (isUuid(network)) return network;
@@ -207,7 +211,7 @@ async function lookUpQuotas(lookup: CachedLookup): Promise<Pick<Facts, "quotas" 
 
 type CachedLookup = <T>(cacheKey: string, invoke: (options: pulumi.InvokeOptions) => Promise<T>) => Promise<Named<T>>;
 
-/** Returns the result of an optional lookup, or undefined if it failed, because a cloud's policy may forbid it. */
+/** Returns a lookup's result, or undefined if the lookup failed. A cloud's policy may forbid optional lookups. */
 const ignoreFailure = async <T>(result: Promise<Named<T>>): Promise<T | "none" | "several" | undefined> => {
   const fact = await result;
   return typeof fact === "object" && fact !== null && "unasked" in fact ? undefined : fact;

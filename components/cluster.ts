@@ -9,7 +9,7 @@ import { readPreviousCluster } from "./previousState";
 import { mermaidDiagram } from "./topology";
 import { withShortTraces } from "./stackTraces";
 
-/** Marks the sensitive common arguments as secrets, because Pulumi stores a component's arguments in its state. */
+/** Marks the SSH private key and `formerPasswords` as secrets, because Pulumi stores a component's arguments. */
 export const withCommonSecrets = <Args extends CommonArgs>(args: Args): Args => ({
   ...args,
   access: { ...args.access, privateKey: pulumi.secret(args.access.privateKey) },
@@ -17,9 +17,9 @@ export const withCommonSecrets = <Args extends CommonArgs>(args: Args): Args => 
 });
 
 /**
- * Registers the servers, ports and volumes of a cluster, and the cluster resource. Returns the outputs common to all
- * cluster types, and the values from which each type builds its own outputs. `urlOf` builds connection strings from the
- * endpoints and the password.
+ * Registers a cluster's servers, ports and volumes, and the `Cluster` resource that sets up the database. Returns the
+ * outputs that all cluster types have, plus the values from which each type builds its own outputs. One of those is
+ * `urlOf`, which builds connection strings from the endpoints and the password.
  */
 export function createCluster(spec: ClusterSpec) {
   const { component, name, places, port } = spec;

@@ -3,7 +3,7 @@ import { State } from "./arguments";
 import { providerLoginOf } from "./login";
 import type { ClusterSpec } from "./spec";
 
-/** Builds the cluster's input document for the dynamic provider, without the members. */
+/** Builds the inputs of the `Cluster` resource from the component's arguments. The members are added later. */
 export function buildInputDocument({ name, resource, component, args, typeSpecific: own }: ClusterSpec) {
   const { user, privateKey, bastion, hostKeys } = args.access;
   const { restartTrigger, upgradeTrigger } = args;

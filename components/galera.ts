@@ -13,28 +13,31 @@ const port = 3306;
 export const GaleraVendor = {
   /** MariaDB with its Galera library, from Debian's packages. */
   MariaDB: "mariadb",
-  /** Percona XtraDB Cluster, from Percona's repository or `packages`. It was tested only against a stand-in. */
+  /** Percona XtraDB Cluster, from Percona's repository or `packages`. Tested only against a stand-in for Percona. */
   Percona: "percona",
 } as const;
 export type GaleraVendor = (typeof GaleraVendor)[keyof typeof GaleraVendor];
 
-/** An operator's decision on how to recover a cluster that is down. Copy both values from the refusal. */
+/**
+ * The user's decision on how to recover a cluster that is down. When the package cannot decide safely, `pulumi up`
+ * fails with an error that prints both values.
+ */
 export interface RecoveryArgs {
   /**
-   * Name of the member whose data the cluster recovers from, such as `orders-2`. It may be a member that has yet to
-   * leave.
+   * Name of the member from whose data the cluster is recovered, such as `orders-2`. This may be a member that is being
+   * removed.
    */
   from: string;
   /**
-   * The 12 hex digits printed in the refusal. They identify the state of the members at that time. If that state has
-   * changed, the recovery is refused and a new value is printed.
+   * A fingerprint of the members' state: the 12 hex digits printed in the error that asked for `recovery`. If the state
+   * has changed since then, the recovery is refused and a new fingerprint is printed.
    */
   evidence: string;
 }
 
 /**
  * Connection strings for common clients. You can append a database name to each. Clients also need `caCertificate` to
- * verify the server. All strings point to the first member first, so that all clients write to the same member.
+ * verify the server. Every string prefers the first member, so that all clients write to the same member.
  */
 export interface ConnectionStrings {
   /** URL for the npm package `mysql2`, and for most other clients that accept a MySQL URL. */
@@ -88,10 +91,12 @@ export interface GaleraClusterArgs extends ClusterArgs {
    */
   gcacheSize?: pulumi.Input<string>;
   /**
-   * The member from which to bootstrap a cluster that is down. Set it only when the package refuses to choose a member;
-   * the refusal prints the value. The preview shows which data of the other members are moved aside; those data stay on
-   * their volumes. The value applies only to the member state in the refusal, and has no effect once the cluster is
-   * running.
+   * The member from which to bootstrap a cluster that is down. Set it only when `pulumi up` refuses to choose a member,
+   * and copy the value from that error.
+   *
+   * Data of other members may have to be moved aside. The preview shows which, and those data stay on their volumes.
+   * The value is valid only while the members are in the state that the error described. It has no effect once the
+   * cluster is running.
    *
    * @default Not set.
    */
@@ -149,7 +154,7 @@ export class GaleraCluster extends pulumi.ComponentResource {
    * the members.
    */
   declare readonly caCertificate: pulumi.Output<string>;
-  /** The last change, as a map from its title to its steps in order. */
+  /** The plan of the last change. The only key is a summary of the change, and its value lists the steps in order. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
   /**
    * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs
@@ -252,7 +257,10 @@ const validation: ClusterValidation<GaleraClusterArgs> = {
   combinationErrors: (args) => [...memberCountErrors(args), ...gcacheSizeErrors(args), ...formerPasswordErrors(args)],
 };
 
-/** Throws an error that lists the invalid arguments. Returns deferred checks for arguments that are not yet known. */
+/**
+ * Validates a Galera cluster's arguments, and throws an error that lists the invalid ones. Arguments that are
+ * unresolved Outputs are validated later, by the Outputs that this function returns.
+ */
 export function validateGaleraArguments(cluster: string, args: GaleraClusterArgs): pulumi.Output<void>[] {
   const deferredChecks = validateClusterArguments(cluster, args, validation);
   const gcacheCheck = pulumi

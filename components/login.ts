@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { resolveIfKnown } from "./cloud";
 
-/** Settings of the OpenStack provider that a login needs. */
+/** The non-secret settings of the OpenStack provider that are needed to log in to the cloud. */
 const settings = [
   "cloud",
   "authUrl",
@@ -30,8 +30,8 @@ const settings = [
 ];
 
 /**
- * Settings whose values are never copied into a resource's inputs; only their names are passed on. The same applies to
- * any setting that is marked as secret.
+ * The secret settings of the OpenStack provider. Their values are never copied into a resource's inputs; only their
+ * names are. A setting that the user marked as secret is treated the same way.
  */
 const secretSettings = ["password", "token", "applicationCredentialSecret"];
 const allSettingNames = [...settings, ...secretSettings];

@@ -57,9 +57,8 @@ export function createMembers(spec: ClusterSpec, document: InputDocument, previo
 }
 
 /**
- * Returns the name of a cluster's Nova key pair. It includes the project and the stack, because key pair names are
- * unique per user and two stacks may have clusters of the same name. Dots are replaced, because Nova rejects them
- * before microversion 2.92.
+ * Returns the name of a cluster's Nova key pair. The name includes the project and the stack, because two stacks of one
+ * Nova user may have clusters of the same name. Dots are replaced, because Nova rejects them before microversion 2.92.
  */
 const keyPairNameOf = (cluster: string): string =>
   `${pulumi.getProject()}-${pulumi.getStack()}-${cluster}`.replace(/[^\w-]/g, "-");
@@ -71,7 +70,7 @@ const volumeArgsOf = ({ volume: overrides }: MemberPlacement, { volume }: Cluste
   keep: volume.keep,
 });
 
-/** Returns the volumes that differ from the `volume` argument, by member name. A size of 0 means no volume. */
+/** Returns the volume settings of the members that override the `volume` argument. A size of 0 means no volume. */
 function volumeOverrides(places: MemberPlacement[], args: ClusterArgs): { volumes?: object } {
   const overrides = places
     .filter((place) => place.hasNoVolume ?? place.volume)
@@ -133,9 +132,10 @@ function createMember(place: MemberPlacement, context: MemberContext) {
 }
 
 /**
- * Registers a volume attachment. Pulumi never deletes it: it disappears with its server, which is stopped first.
- * Deleting it would detach the disk from a running database, and `deletedWith` does not prevent that when the engine
- * replaces the server.
+ * Registers the attachment of a volume to a server. Pulumi never deletes the attachment, because that would detach the
+ * disk from a running database. The attachment disappears with its server instead, which is stopped first.
+ *
+ * This needs `retainOnDelete`, because `deletedWith` has no effect when the engine replaces the server.
  */
 const attachVolume = (
   name: string,
@@ -150,8 +150,9 @@ const attachVolume = (
   );
 
 /**
- * Checks whether a member is listed in `replace`. Adding the name replaces the server once, and the volume too if its
- * type changed. Removing the name only removes the server's `replaced` metadata, in place.
+ * Checks whether a member is listed in the `replace` argument. Adding a name to that list recreates the member's server
+ * once. It also recreates the volume if the volume type changed. Removing the name recreates nothing, and only clears
+ * the server's `replaced` metadata.
  */
 const isReplaced = (name: string, { replace = [] }: ClusterArgs): boolean => replace.includes(name);
 
@@ -176,9 +177,9 @@ function createPorts(name: string, { args, parent, options, securityGroup }: Mem
 }
 
 /**
- * Registers a member's volume. A change of type is ignored unless the member is being replaced. Otherwise version 5.x
- * of the OpenStack plugin would retype the volume under a running database, and earlier versions would delete the
- * previous volume while its server is still running.
+ * Registers a member's volume. A change of volume type is ignored unless the member is listed in `replace`. Version 5.x
+ * of the OpenStack plugin would otherwise retype the volume under a running database. Earlier versions would delete the
+ * volume while its server is still running.
  */
 function createVolume(place: MemberPlacement, { args, options }: MemberContext) {
   const { name } = place;
@@ -230,10 +231,12 @@ function createServer(name: string, context: MemberContext, { zone, ports, volum
 }
 
 /**
- * Server properties whose changes the engine must ignore, because each would replace, rebuild or resize all members at
- * once, before the cluster resource sees the change. The cluster's `check` receives the same values in `servers`, and
- * refuses an unsupported change by name. `networks` is deliberately not listed: it lets a refresh detect a server whose
- * creation failed, so that the server is recreated.
+ * The server properties for `ignoreChanges`. A change to any of them would make Pulumi replace, rebuild or resize all
+ * servers at once. The `Cluster` resource receives the same values in its `servers` input, and refuses the changes that
+ * it cannot apply.
+ *
+ * `networks` is left out on purpose. It lets a refresh detect a server whose creation failed, so that the server is
+ * recreated.
  */
 const ignoredServerProperties = [
   "imageId",

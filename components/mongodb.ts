@@ -147,7 +147,7 @@ export interface MongoDbClusterArgs extends ClusterArgs {
   password?: pulumi.Input<string>;
   /**
    * The member to recover from when a replica set has lost the majority of its voting members. Copy the value from the
-   * refusal. It has no effect once the replica set has a primary.
+   * error that `pulumi up` prints. It has no effect once the replica set has a primary.
    *
    * @default Not set.
    */
@@ -188,7 +188,7 @@ export class MongoDbCluster extends pulumi.ComponentResource {
   declare readonly roles: pulumi.Output<Record<string, string>>;
   /** Members of each shard, by the shard's name in MongoDB. */
   declare readonly shards: pulumi.Output<Record<string, string[]>>;
-  /** The last change, as a map from its title to its steps in order. */
+  /** The plan of the last change. The only key is a summary of the change, and its value lists the steps in order. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
   /**
    * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs
@@ -264,8 +264,8 @@ export class MongoDbCluster extends pulumi.ComponentResource {
 type RolePlacement = MemberPlacement & { role: "config" | "shard" | "router" };
 
 /**
- * Returns the placement of each member. Consecutive members of a group are in different zones, and so are the first
- * members of consecutive shards.
+ * Returns the placement of each member. The members of each replica set, and the routers, are assigned to zones
+ * round-robin. Each shard starts one zone later than the previous shard.
  */
 function memberPlacements(cluster: string, args: MongoDbClusterArgs): RolePlacement[] {
   const { shards, membersPerShard = 3, configServers = 3, routers = 2, without, volumes } = args;
@@ -291,7 +291,7 @@ function memberPlacements(cluster: string, args: MongoDbClusterArgs): RolePlacem
   ];
 }
 
-/** Returns `memberOverrides` with the flavor of each member's role added, unless the member overrides its flavor. */
+/** Returns `memberOverrides` with the per-role `flavors` added. A member's own flavor override takes precedence. */
 function overridesWithRoleFlavors(
   places: RolePlacement[],
   { flavors, memberOverrides }: MongoDbClusterArgs,

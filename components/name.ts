@@ -3,8 +3,9 @@ import type * as pulumi from "@pulumi/pulumi";
 type Aliases = pulumi.ComponentResourceOptions["aliases"];
 
 /**
- * Returns the name that a cluster has on its servers and in the cloud: the first name in `aliases`, or else the
- * resource's name. This name never changes, so renaming the resource affects no server or database.
+ * Returns a cluster's permanent name, which is used on its servers and in the cloud. This is the first name in
+ * `aliases`, or the resource's name if there is none. Renaming the resource with an alias therefore affects no server
+ * or database.
  */
 export function clusterNameOf(resource: string, aliases: Aliases = []): string {
   return aliases.map(nameInAlias).find((name) => name !== undefined) ?? resource;

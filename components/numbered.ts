@@ -5,13 +5,13 @@ import type { MemberPlacement } from "./spec";
 /** Arguments of a cluster whose members all have the same role and are named `CLUSTER-NUMBER`. */
 type NumberedArgs = ClusterArgs & { members: number };
 
-/** Returns the first `count` member names that are not in `without`. */
+/** Returns `count` member names, numbered from `CLUSTER-1` upwards. Names listed in `without` are skipped. */
 export function memberNames(cluster: string, count: number, without: string[] = []): string[] {
   const names = Array.from({ length: count + without.length }, (_, index) => `${cluster}-${index + 1}`);
   return names.filter((name) => !without.includes(name)).slice(0, count);
 }
 
-/** Returns the placement of each member: consecutive members in different zones, and all in one server group. */
+/** Returns the placement of each member. Zones are assigned round-robin, and all members share one server group. */
 export const numberedPlacements = (cluster: string, { members, without }: NumberedArgs): MemberPlacement[] =>
   memberNames(cluster, members, without).map((name) => ({
     name,
@@ -19,7 +19,7 @@ export const numberedPlacements = (cluster: string, { members, without }: Number
     group: cluster,
   }));
 
-/** The size argument and naming scheme of clusters whose members are named `CLUSTER-NUMBER`. */
+/** The validation rules for cluster types that are sized by `members` and name their members `CLUSTER-NUMBER`. */
 export const numberedMemberRules: Pick<ClusterValidation<NumberedArgs>, "sizeArguments" | "membersOf" | "namingOf"> = {
   sizeArguments: ["members"],
   membersOf: (cluster, { members, without }) => memberNames(cluster, members, without),

@@ -6,12 +6,12 @@ import { aliasesOf } from "./aliases";
 /** The fields of a resource in Pulumi's state that this module reads. */
 interface StoredResource {
   type: string;
-  /** The id of a server or volume, or the document of a cluster. */
+  /** The resource's outputs. Servers and volumes have `id`; the other fields belong to clusters. */
   outputs: {
     id?: string;
     owner?: { cluster: string };
     resource?: string;
-    /** The cluster's members, including the ones that have yet to leave. */
+    /** The cluster's members, including those that are still being removed. */
     known?: { server: string; volume: string }[];
     deletionProtection?: boolean;
   };
@@ -25,8 +25,8 @@ const serverType = "openstack:compute/instance:Instance";
 const volumeType = "openstack:blockstorage/volume:Volume";
 
 /**
- * Returns the component's cluster as recorded in the stack's previous state, even if it had a different name. This lets
- * an unsafe change be refused before any resource is modified.
+ * Returns what the stack's previous state records about the component's cluster, even if the component was renamed.
+ * With this, an unsafe change can be refused before any resource is modified.
  */
 export async function readPreviousCluster(
   component: pulumi.ComponentResource,
@@ -56,7 +56,10 @@ export async function readPreviousCluster(
   };
 }
 
-/** Returns the journal of the cluster `name`. Without one, returns the members whose volumes are attached. */
+/**
+ * Finds the outputs of a cluster's `Journal` resource in the state. If there is no such resource, returns the names of
+ * the members whose volumes are attached instead.
+ */
 function findJournal(state: StackState, components: string[], name: string): Pick<Before, "journal" | "attached"> {
   const childrenOfType = (type: string) =>
     Object.keys(state).filter((urn) => components.some((each) => typeChainOf(urn) === `${typeChainOf(each)}$${type}`));
@@ -80,9 +83,11 @@ function findMachines(state: StackState, cluster: StoredResource["outputs"] = {}
 }
 
 /**
- * Finds the URN and outputs of a component's cluster. `urns` holds the component's current URN, then its aliases. A
- * cluster inside the component is preferred. Otherwise a cluster of the same name elsewhere in the stack is returned,
- * because it already uses the names of the servers and the key pair.
+ * Finds a component's cluster in the state, and returns its URN and outputs. `urns` holds the component's current URN,
+ * followed by its aliases.
+ *
+ * A child of the component is preferred. The fallback is a cluster of the same name elsewhere in the stack, because
+ * that cluster already uses the same server and key pair names.
  */
 function findCluster(state: StackState, urns: string[]): [string, StoredResource["outputs"]] | undefined {
   const named = urns.flatMap((each) =>
@@ -101,14 +106,14 @@ const clustersOfType = (types: string, state: StackState): [string, StoredResour
 const declaredNamesByRun = new WeakMap<pulumi.Resource, Set<string>>();
 
 /**
- * Milliseconds to wait for the program to declare a cluster that exists in the state. The program may await other work
- * between clusters.
+ * How long to wait for the program to declare a cluster that is in the state, in milliseconds. The wait is needed
+ * because a program may await other work between declaring two clusters.
  */
 const declarationTimeoutMs = 10_000;
 
 /**
- * Returns the name of a protected cluster that is in the state but no longer in the program, if any. Its deletion would
- * be refused anyway, but only after a new cluster had been created.
+ * Finds a cluster that has `deletionProtection` in the state, but that the program no longer declares. Returns its
+ * name. Deleting that cluster would be refused anyway, but only after Pulumi had created the new cluster.
  */
 async function findRemovedProtectedCluster(
   state: StackState,
@@ -140,8 +145,8 @@ const isWithin = (cluster: string, component: string): boolean =>
 const nameInUrn = (urn: string): string => urn.split("::").at(-1)!;
 
 /**
- * The previous state, cached for each run. The clusters of a program share one read, but the next run in the same
- * process may have a different state.
+ * A cache of the stack's previous state, so that all clusters of a program share one read. It is keyed by run, because
+ * a later run in the same process may see a different state.
  */
 const previousStateByRun = new WeakMap<pulumi.Resource, Promise<StackState | undefined>>();
 
@@ -164,13 +169,14 @@ async function readState(component: pulumi.ComponentResource): Promise<StackStat
 }
 
 /**
- * Checks whether the stack certainly has a stored state, because the engine crashes when asked for the resources of a
- * stack that never had any. An update saves each resource once it is registered, unless `PULUMI_SKIP_CHECKPOINTS` is
- * set. A preview saves nothing, so it relies on the fact that a stack with outputs has had resources.
+ * Checks whether the stack is known to have a saved state. The Pulumi engine crashes when it is asked for the resources
+ * of a stack that never had any.
  */
 async function hasStoredState(name: string, component: pulumi.ComponentResource): Promise<boolean> {
+  // An update saves each resource as soon as it is registered, unless checkpoints are skipped.
   if (!pulumi.runtime.isDryRun() && !process.env.PULUMI_SKIP_CHECKPOINTS)
     return (await resolveInput(component.urn)) !== "";
+  // This run saves nothing yet. A stack that has outputs must have had resources.
   const { outputs = {} } = (await pulumi.runtime.invoke("pulumi:pulumi:readStackOutputs", { name })) as {
     outputs?: object;
   };

@@ -170,7 +170,7 @@ export class RedisCluster extends pulumi.ComponentResource {
   declare readonly shards: pulumi.Output<Record<string, string[]>>;
   /** Role of each member as last observed: `primary` or `replica`. After a failover, `pulumi refresh` updates it. */
   declare readonly roles: pulumi.Output<Record<string, string>>;
-  /** The last change, as a map from its title to its steps in order. */
+  /** The plan of the last change. The only key is a summary of the change, and its value lists the steps in order. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
   /**
    * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs
@@ -256,8 +256,8 @@ const rolesByMember = (observed: Record<string, { role?: string }>): Record<stri
   Object.fromEntries(Object.entries(observed).flatMap(([member, { role }]) => (role ? [[member, role]] : [])));
 
 /**
- * Returns the placement of each member. A member's name permanently identifies its shard, whichever member is the
- * primary. Consecutive members of a shard are in different zones, and so are the first members of consecutive shards.
+ * Returns the placement of each member. The members of a shard are assigned to zones round-robin, and each shard starts
+ * one zone later than the previous shard. A member's name contains its shard number, which a failover does not change.
  */
 function memberPlacements(cluster: string, args: RedisClusterArgs): MemberPlacement[] {
   const { shards, replicasPerShard = 1, without = [] } = args;

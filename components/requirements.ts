@@ -15,8 +15,8 @@ export interface PlannedServers {
 }
 
 /**
- * Registers the resource that checks a cluster's requirements. All other resources of the cluster depend on it, so
- * nothing is created or changed if a check fails.
+ * Registers the `Requirements` resource, which checks that the cloud can provide what a cluster needs. All other
+ * resources of the cluster depend on it, so nothing is created or changed if a check fails.
  */
 export function createRequirements(spec: ClusterSpec, document: InputDocument, planned: PlannedServers): Requirements {
   const { name, component: parent, places, args, deferredChecks } = spec;

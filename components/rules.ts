@@ -52,8 +52,8 @@ const volume = {
 };
 
 /**
- * Schemas of the arguments common to all cluster types, each validated on its own. Add new restrictions to the
- * provider's `check` instead, which exempts existing clusters.
+ * Schemas of the arguments common to all cluster types. Do not tighten them, because that could reject existing
+ * clusters. Put a new restriction in the provider's `check` instead, which applies it to new values only.
  */
 const commonSchemas = {
   flavor: orUnresolved(nonEmptyString("the name of a flavor")),
@@ -110,12 +110,12 @@ const typeSpecificSchemas: Partial<Record<string, z.ZodType>> = {
   }),
 };
 
-/** The size of a MongoDB replica set, which can have at most seven voting members. */
+/** The schema of a MongoDB replica set's size. MongoDB allows at most seven voting members. */
 const replicaSetSize = integer("a whole number, 1 to 7", 1, 7).optional();
 
 /**
- * Schemas of the size arguments. A key has a prefix, as in `mongodb.shards`, if two cluster types use the same argument
- * name with different limits.
+ * Schemas of the arguments that set a cluster's size. If two cluster types have different limits for the same argument,
+ * one key has the type as a prefix, as in `mongodb.shards`.
  */
 const sizeSchemas = {
   members: integer("a whole number, at least 1", 1),
@@ -130,9 +130,11 @@ const sizeSchemas = {
 export type SizeArgument = keyof typeof sizeSchemas;
 
 /**
- * Validates each argument on its own, and throws an error that lists all invalid ones. Returns outputs that validate
- * the arguments that are not yet known; no resource may be created until these resolve. `size` lists the cluster type's
- * size arguments, and `ownArguments` its other specific arguments, most of which the provider validates.
+ * Validates each argument against its own schema, and throws an error that lists all invalid ones.
+ *
+ * @param size The arguments that set the size of this cluster type.
+ * @param ownArguments The other arguments that are specific to this cluster type. The provider validates most of them.
+ * @returns Outputs that validate the unresolved arguments later. No resource may be created until they resolve.
  */
 export function validateEachArgument(
   cluster: string,

@@ -2,15 +2,18 @@ import * as pulumi from "@pulumi/pulumi";
 import { Journal, MemberGuard, type Before, type ClusterArgs } from "../provider";
 import type { ClusterSpec } from "./spec";
 
-/** The resources that hold a member's data: its server, and its volume with the attachment. */
+/** The Pulumi resources that hold a member's data: its server, its volume and the volume attachment. */
 export interface MemberResources {
   name: string;
   resources: pulumi.Resource[];
 }
 
 /**
- * Registers the resources that keep an interrupted or partial run from losing data: a guard for each member, and then
- * the cluster's journal. Returns the cluster's view of the journal, which makes the cluster wait until all are saved.
+ * Registers the resources that keep an interrupted or partial `pulumi up` from losing data:
+ * - a `MemberGuard` for each member, which blocks the deletion of a server or volume that is still needed;
+ * - a `Journal`, which records the run's arguments before any member changes.
+ *
+ * Returns the `journal` input of the `Cluster` resource. That input makes the cluster wait for all of these resources.
  */
 export function createSafeguards(
   spec: ClusterSpec,
@@ -31,9 +34,10 @@ export function createSafeguards(
 }
 
 /**
- * Registers a guard for each member. The first guard depends on all members, and the others depend on the first. A
- * creation that fails on one server therefore leaves no guard behind; without a journal, nothing would release that
- * guard in a destroy.
+ * Registers a `MemberGuard` resource for each member, which blocks the deletion of its server and volume.
+ *
+ * No guard is created until the servers of all members exist. Otherwise a failed creation could leave a guard without a
+ * `Journal` resource, and that guard would block `pulumi destroy`.
  */
 function createGuards({ component, args }: ClusterSpec, cluster: string, members: MemberResources[]): MemberGuard[] {
   // `deletedWith` lets a destroy be repeated if it was killed after deleting the journal. The guards of a protected
@@ -45,6 +49,7 @@ function createGuards({ component, args }: ClusterSpec, cluster: string, members
     new MemberGuard(member, { cluster, member }, { ...options, dependsOn });
   const [first, ...others] = members;
   const all = members.flatMap(({ resources }) => resources);
+  // The first guard depends on all members, and the other guards depend on the first.
   const firstGuard = create(first!.name, all);
   return [firstGuard, ...others.map(({ name, resources }) => create(name, [firstGuard, ...resources]))];
 }

@@ -10,7 +10,7 @@ export interface MemberPlacement {
    * than its position in the list, so removing a member never moves another one to a different zone.
    */
   zoneIndex: number;
-  /** The member's server group, named like the member without its number. `locality` applies within each group. */
+  /** The name of the member's Nova server group, which is the member's name without its trailing number. */
   group: string;
   /** Set if the member stores no data, like a MongoDB router. */
   hasNoVolume?: true;
@@ -23,7 +23,7 @@ export interface MemberPlacement {
 /** The arguments common to all cluster types. */
 export type CommonArgs = ClusterArgs & { formerPasswords?: pulumi.Input<pulumi.Input<string>[]> };
 
-/** A cluster's input document for the dynamic provider, without the members. */
+/** The inputs of the `Cluster` resource that do not depend on the members' servers. */
 export type InputDocument = RequirementsArgs["document"];
 
 /** The description of a cluster of any type, which its component passes to `createCluster`. */
@@ -38,8 +38,8 @@ export interface ClusterSpec {
   args: CommonArgs;
   /** TCP port that clients use. */
   port: number;
-  /** The part of the input document that is specific to the cluster type. */
+  /** The inputs of the `Cluster` resource that are specific to the cluster type. */
   typeSpecific: Pick<InputDocument, "datastore" | "options" | "rootPassword" | "recovery">;
-  /** Deferred checks of arguments whose values are not yet known. */
+  /** Outputs that validate the unresolved arguments once their values are known. */
   deferredChecks: pulumi.Input<unknown>;
 }

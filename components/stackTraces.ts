@@ -2,9 +2,9 @@
 const shortTraceLimit = 3;
 
 /**
- * Calls `register` with a short stack trace limit. Pulumi captures a trace for every property of every resource, in
- * case the property never resolves, and ts-node source-maps each frame. With fifty clusters, that takes a fifth of a
- * preview's time. Set `PULUMI_DEBUG_PROMISE_LEAKS` to keep the full traces.
+ * Calls `register` with a low `Error.stackTraceLimit`, to speed up resource registration. Pulumi captures a stack trace
+ * for every property of every resource, and ts-node source-maps each frame. With fifty clusters, that takes a fifth of
+ * a preview's time. Set `PULUMI_DEBUG_PROMISE_LEAKS` to keep the full traces.
  */
 export function withShortTraces<Registered>(register: () => Registered): Registered {
   const limit = Error.stackTraceLimit;

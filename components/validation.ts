@@ -27,8 +27,9 @@ export interface ClusterValidation<KindArgs extends Args> {
 
 /**
  * Validates a cluster's arguments in three stages: each argument on its own, combinations of arguments, and the private
- * key. Throws all errors of the first stage that fails. Returns deferred checks for arguments that are not yet known;
- * no resource may be created until they pass.
+ * key. Throws all errors of the first stage that fails.
+ *
+ * Returns Outputs that validate the unresolved arguments later. No resource may be created until those checks pass.
  */
 export function validateClusterArguments<KindArgs extends Args>(
   cluster: string,

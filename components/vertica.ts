@@ -67,8 +67,8 @@ export interface VerticaClusterArgs extends BasicClusterArgs {
    */
   dbadminPassword?: pulumi.Input<string>;
   /**
-   * Your approval to start the database from its last good epoch after an unclean shutdown. Copy the value from the
-   * refusal. It applies to that epoch only.
+   * Your approval to start the database from its Last Good Epoch after an unclean shutdown. Copy the value from the
+   * error that `pulumi up` prints. The approval applies to that epoch only.
    *
    * @default Not set.
    */
@@ -105,7 +105,7 @@ export class VerticaCluster extends pulumi.ComponentResource {
    * the members.
    */
   declare readonly caCertificate: pulumi.Output<string>;
-  /** The last change, as a map from its title to its steps in order. */
+  /** The plan of the last change. The only key is a summary of the change, and its value lists the steps in order. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
   /**
    * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs
@@ -200,8 +200,8 @@ const validation: ClusterValidation<ValidatedArgs> = {
 };
 
 /**
- * Returns an error if there are too few members for the K-safety, or if it is 0 and `allowUnsafe` does not accept that
- * risk.
+ * Returns an error if there are too few members for the K-safety. A K-safety of 0 is an error too, unless `allowUnsafe`
+ * accepts that risk.
  */
 function kSafetyErrors({ members, kSafety = maxKSafety(members), allowUnsafe = [] }: ValidatedArgs): string[] {
   if ([1, 2].includes(kSafety) && kSafety > maxKSafety(members))

@@ -1,4 +1,4 @@
-/** The error for a change that is refused, because it would lose data or quorum, or cannot be made yet. */
+/** The error for a change that is refused because it would lose data or quorum, or is not possible yet. */
 export class Refused extends Error {
   override name = "Refused";
   constructor(
@@ -11,8 +11,8 @@ export class Refused extends Error {
 }
 
 /**
- * The error for a failed command on a guest. `stderr` is complete. The message keeps only its last lines, which usually
- * hold the cause.
+ * The error for a shell command that failed on a member's server. The `stderr` property has the full error output. The
+ * message has only the last lines, which usually hold the cause.
  */
 export class CommandFailed extends Error {
   override name = "CommandFailed";
@@ -36,7 +36,7 @@ export class CommandFailed extends Error {
 /** Checks whether a command failed because its connection dropped. The run must then reconnect and plan again. */
 export const isConnectionLost = (error: unknown): boolean => error instanceof CommandFailed && error.code === null;
 
-/** The error for a host that presents none of its accepted host keys. */
+/** The error for an SSH server whose host key is not one of the expected keys. */
 export class WrongHostKey extends Error {
   override name = "WrongHostKey";
 }
@@ -54,8 +54,8 @@ export class TimedOut extends Error {
 }
 
 /**
- * The error for a step that failed on a member. Earlier steps have finished, and later ones have not started. After a
- * timeout the message points to the system journal, because the last observation does not explain the cause.
+ * The error for a plan step that failed on a member. Earlier steps have finished, and later steps have not started. A
+ * timeout does not show its cause, so the message then advises reading the systemd journal.
  */
 export class StepFailed extends Error {
   override name = "StepFailed";

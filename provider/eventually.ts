@@ -10,8 +10,8 @@ export interface WaitOptions {
   /** The timeout in seconds. With `progress`, it counts from the last time that a counter increased. */
   seconds: number;
   /**
-   * The milliseconds between checks. By default the interval grows with the wait, because each check starts a process
-   * on a member and takes CPU time from its database.
+   * The interval between checks, in milliseconds. By default the interval grows as the wait goes on, because each check
+   * starts a process on a member and takes CPU time from the database.
    */
   every?: number;
   /** The number of consecutive checks that must succeed. Databases can flap after joining. */
@@ -19,19 +19,19 @@ export interface WaitOptions {
   /** A function that receives a status line every 10 seconds. */
   log?: (line: string) => void;
   /**
-   * Measures the operation's progress. The timeout restarts whenever a counter reaches a new maximum. So a large
-   * transfer can take as long as it needs, while one that keeps restarting without getting further still times out.
+   * Measures the operation's progress. The timeout restarts whenever a counter reaches a new maximum. A large transfer
+   * can therefore take as long as it needs, but a transfer that keeps starting over still times out.
    */
   progress?: () => Promise<Progress>;
 }
 
-/** The milliseconds between a wait's status lines, and between its progress measurements. */
+/** How often a wait logs its status and measures its progress, in milliseconds. */
 export const waitProgressIntervalMs = 10_000;
 
 /** The bounds of the interval between checks, in milliseconds. */
 const pollInterval = { shortest: 200, longest: 1000 };
 
-/** Returns the delay before the next check: a tenth of the time waited so far, within those bounds. */
+/** Returns the delay before the next check: a tenth of the time waited so far, clamped to `pollInterval`. */
 const pollDelay = (milliseconds: number): number =>
   Math.min(Math.max(milliseconds / 10, pollInterval.shortest), pollInterval.longest);
 
@@ -48,18 +48,21 @@ export class Interrupted extends Error {
   }
 }
 
-/** The waits that enclose the current code. Each holds the error that should end it early, once there is one. */
+/** The `waitUntil` calls whose checks are running the current code. Setting `failure` aborts such a call. */
 const enclosingWaits = new AsyncLocalStorage<{ failure?: Error }[]>();
 
 /**
- * Makes the waits that the caller runs in fail with this error, unless their check succeeds. A check may mistake a
- * dropped connection for a database that does not answer yet, and would then repeat until its deadline.
+ * Aborts every `waitUntil` call whose check is running the current code. Each call throws this error, unless its check
+ * still succeeds.
+ *
+ * Use this when a connection drops. A check could mistake that for a database that is not ready yet, and keep polling
+ * until the timeout.
  */
 export function failEnclosingWaits(error: Error): void {
   for (const wait of enclosingWaits.getStore() ?? []) wait.failure ??= error;
 }
 
-/** Calls a check once. Throws if it does not succeed and has called `failEnclosingWaits`. */
+/** Runs a check once. If the check fails after a call to `abortEnclosingWaits`, throws the error from that call. */
 async function checkOnce(check: () => Promise<true | string>): Promise<true | string> {
   const wait: { failure?: Error } = {};
   const result = await enclosingWaits.run([...(enclosingWaits.getStore() ?? []), wait], check);
@@ -68,8 +71,8 @@ async function checkOnce(check: () => Promise<true | string>): Promise<true | st
 }
 
 /**
- * Polls until `check` returns true. Otherwise `check` returns a description of the current state, and the timeout error
- * quotes the last one.
+ * Polls until `check` returns true. While the condition is not met, `check` returns a description of the current state.
+ * On a timeout, the error quotes the last description.
  */
 export async function eventually(
   description: string,

@@ -7,9 +7,14 @@ import { memberNamesOf } from "./planning/spec";
 import { throwRefusal } from "./preview/diff";
 
 /**
- * Every member has a guard resource that depends on its server and volume, so Pulumi must delete the guard first. The
- * guard allows that only if this process, which serves all dynamic resources of a run, has evidence that the cluster no
- * longer needs the member. A run that skips the cluster or fails to update it has no such evidence.
+ * What the current run knows about which members of a cluster may be deleted:
+ * - `pending`: none, because the run has not yet found out which members the cluster needs.
+ * - `settled`: those that are not in `needed`.
+ * - `deleted`: all, because the cluster is being deleted.
+ *
+ * Each member has a `MemberGuard` resource, which Pulumi must delete before the member's server and volume. Deleting
+ * the guard fails unless this value allows it. So a run that skips the cluster, or fails to update it, deletes no
+ * member. The value can be kept in memory, because one process serves all dynamic resources of a run.
  */
 type Evidence = { is: "pending" } | { is: "deleted" } | { is: "settled"; needed: string[] };
 
@@ -17,25 +22,29 @@ const evidence = new Map<string, Evidence>();
 
 type Identity = Pick<ClusterDocument, "datastore" | "owner">;
 
-/** Notes that the cluster stays in the stack and has not yet shown which members it needs. */
+/** Blocks the deletion of all members of a cluster, until the run knows which members the cluster still needs. */
 export const keepAllMembers = (cluster: Identity): void => void evidence.set(journalIdOf(cluster), { is: "pending" });
 
 /**
- * Releases the members that a cluster's state does not list. The state of a failed run releases none. Neither does a
- * refresh, which never checks the cluster and so does not know of interrupted runs.
+ * Allows Pulumi to delete the members that the cluster's state no longer lists. Allows nothing in two cases:
+ * - The state is from a failed run.
+ * - The run has not called `check` on the cluster, as in a refresh, so it cannot know about interrupted runs.
  */
 export function releaseOtherMembers(state: Outputs): void {
   if (state.status === "failed" || !evidence.has(journalIdOf(state))) return;
   evidence.set(journalIdOf(state), { is: "settled", needed: memberNamesOf({ members: state.known }) });
 }
 
-/** Releases all members, because the whole cluster is being deleted. */
+/** Allows Pulumi to delete all members, because the whole cluster is being deleted. */
 export const releaseAllMembers = (cluster: Identity): void =>
   void evidence.set(journalIdOf(cluster), { is: "deleted" });
 
 /**
- * Deleting the journal releases all members too, because a killed creation or destroy leaves no cluster resource to do
- * that. Pulumi deletes the journal after the cluster and before the guards.
+ * Handles the deletion of a `Journal` resource. If this run has not seen the cluster, allows Pulumi to delete all of
+ * the cluster's members.
+ *
+ * This is needed after a killed creation or destroy, which leaves no `Cluster` resource to allow the deletion. Pulumi
+ * deletes the journal after the cluster and before the `MemberGuard` resources.
  */
 export async function removeJournal(_id: string, { cluster }: { cluster: string }): Promise<void> {
   if (!evidence.has(cluster)) evidence.set(cluster, { is: "deleted" });

@@ -31,7 +31,10 @@ const guardProvider: pulumi.dynamic.ResourceProvider = {
   delete: (id, props) => require("pulumi-openstack-datastores/provider").removeGuard(id, props),
 };
 
-/** The cloud's data on the resources that a cluster requests. Anything that the cloud did not report is not checked. */
+/**
+ * What OpenStack reports about the flavors, images, networks, zones and quotas that a cluster needs. The checks skip
+ * anything that OpenStack did not report.
+ */
 export interface Facts {
   /** The flavors by name. Memory is in MiB, and disk in GiB. */
   flavors: Record<string, Named<{ ram: number; vcpus: number; disk: number }> | undefined>;
@@ -43,7 +46,7 @@ export interface Facts {
   volumeTypes?: string[];
   /** The project's quotas, with their usage if the cloud reports it. A limit of -1 means unlimited. */
   quotas: Record<string, { limit: number; used?: number } | undefined>;
-  /** The name of the key pair that the cluster would create, if it already exists. */
+  /** Set if a key pair with the cluster's key pair name already exists. The value is that name. */
   keyPair?: string;
 }
 
@@ -57,19 +60,22 @@ export interface Before {
   /** The outputs of the cluster. */
   cluster?: pulumi.Inputs;
   /**
-   * The URN of the cluster's previous component, if the component was moved to another parent and the engine therefore
-   * treats it as a different resource.
+   * Set if the component was moved to another parent without an alias, so that Pulumi treats it as a new resource. The
+   * value is the component's previous URN.
    */
   elsewhere?: string;
-  /** Only if the cluster is not in the state: a protected cluster of the same kind that the program no longer has. */
+  /**
+   * The name of a cluster of the same type that has `deletionProtection` and was removed from the program. Set only if
+   * this cluster is new, which suggests a rename without an alias.
+   */
   dropped?: string;
   /** The cluster's servers in the stack. Maps each server ID to the name of the resource that owns it. */
   servers: Record<string, string>;
   /** The IDs of the cluster's volumes in the stack. */
   volumes: string[];
-  /** The outputs of the cluster's journal. */
+  /** The outputs of the cluster's `Journal` resource. */
   journal?: pulumi.Inputs;
-  /** Only while the cluster has no journal: the members whose volumes the stack has attached. */
+  /** The members whose volumes are attached. Set only if the cluster has no `Journal` resource yet. */
   attached?: string[];
 }
 
@@ -82,21 +88,22 @@ export interface RequirementsArgs {
   groups?: Record<string, string[]>;
   /** The requested server and volume settings. */
   servers: pulumi.Inputs;
-  /** The cluster's own arguments, as far as its rules apply to them. Checked, but not stored. */
+  /** The inputs of the `Cluster` resource, so that they can be validated early. They are not stored. */
   document: Omit<ClusterArgs, "members" | "places" | "servers">;
   /**
-   * The cloud's data. Checked, but not stored, so that a change in the cloud shows no diff for an unchanged cluster.
+   * What OpenStack reports about flavors, images, networks and quotas. It is not stored, so that a change in the cloud
+   * causes no diff.
    */
   facts: pulumi.Input<Facts>;
   /** Deferred checks of values that are unknown when the program starts. They must pass before anything is created. */
   late: pulumi.Input<unknown>;
-  /** The previous state. Checked, but not stored, so that a change is refused before any resource is modified. */
+  /** The stack's previous state, used to refuse a change before any resource is modified. It is not stored. */
   before?: pulumi.Input<Before>;
 }
 
 /**
- * Checks that the cloud can provide what a cluster needs. All of the cluster's resources depend on it, so anything
- * missing is reported before a resource is created.
+ * A resource that checks whether the cloud can provide what a cluster needs. All of the cluster's other resources
+ * depend on it, so anything missing is reported before they are created.
  */
 export class Requirements extends pulumi.dynamic.Resource {
   constructor(name: string, args: RequirementsArgs, opts?: pulumi.CustomResourceOptions) {
@@ -110,7 +117,10 @@ export interface ClusterArgs {
   owner: { project: string; stack: string; cluster: string };
   /** The name of the cluster's component resource, if it differs from the cluster's name. */
   resource?: string;
-  /** The members. Each field is a separate Output, so that scaling out shows only the added member. None is secret. */
+  /**
+   * The members. Each field is a separate, non-secret Output, so that the diff for a scale-out shows only the added
+   * member.
+   */
   members: {
     name: string;
     address: pulumi.Input<string>;
@@ -124,10 +134,11 @@ export interface ClusterArgs {
   servers: pulumi.Inputs;
   access: pulumi.Input<pulumi.Inputs>;
   rootPassword?: pulumi.Input<string>;
-  /** The passwords that stay valid beside the current one. */
+  /** Previous passwords that remain valid in addition to the current one. */
   formerPasswords?: pulumi.Input<pulumi.Input<string>[]>;
-  /** Leaving members that are permanently unreachable (`forget`), and members whose servers must be recreated. */
+  /** Permanently unreachable members, to be removed without their cooperation. */
   forget?: string[];
+  /** Members whose servers must be recreated. */
   replace?: string[];
   /** The names of the certificate authorities. All are trusted, and the first signs the members' certificates. */
   authorities?: string[];
@@ -140,20 +151,23 @@ export interface ClusterArgs {
   /** The clouds.yaml entry used to call Nova. Default: the one that the environment names. */
   cloud?: pulumi.Input<string>;
   deletionProtection: pulumi.Input<boolean>;
-  /** The outputs of the cluster's journal. The cluster stores only the parts that it needs. */
+  /** The outputs of the cluster's `Journal` resource. The cluster stores only the parts that it needs. */
   journal?: pulumi.Inputs;
 }
 
 export interface JournalArgs {
   /** Identifies the cluster in its stack, as `DATASTORE/NAME`. */
   cluster: string;
-  /** The arguments that the cluster is about to get. */
+  /** The arguments that this run is about to pass to the `Cluster` resource. */
   document: ClusterArgs;
   /** The previous state. Read, but not stored. */
   before: pulumi.Input<Before>;
 }
 
-/** Records the arguments of a run before the cluster changes any member, so that the next run knows of a killed one. */
+/**
+ * A resource that acts as a cluster's write-ahead log. It saves a run's arguments before any member is changed. If the
+ * run is killed, the next run can tell what it may have changed.
+ */
 export class Journal extends pulumi.dynamic.Resource {
   declare readonly revision: pulumi.Output<number>;
   declare readonly current: pulumi.Output<object>;
@@ -178,14 +192,14 @@ export interface MemberGuardArgs {
   member: string;
 }
 
-/** Keeps Pulumi from deleting a member's server and volume until the cluster no longer needs them. */
+/** A resource that blocks the deletion of a member's server and volume while the cluster still needs them. */
 export class MemberGuard extends pulumi.dynamic.Resource {
   constructor(name: string, args: MemberGuardArgs, opts?: pulumi.CustomResourceOptions) {
     super(guardProvider, name, { ...args }, opts, "datastores", "MemberGuard");
   }
 }
 
-/** The running database: its members joined into one cluster. */
+/** The resource that installs the database on the members' servers and joins them into one cluster. */
 export class Cluster extends pulumi.dynamic.Resource {
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
   declare readonly status: pulumi.Output<string>;

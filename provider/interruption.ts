@@ -16,9 +16,9 @@ export function isRunCancelled(): boolean {
 }
 
 /**
- * Watches the `stream` event of every HTTP/2 server in this process. Pulumi's SDK answers the Cancel call without
- * notifying dynamic providers, and it does not expose its server, so the event is intercepted on the servers' common
- * prototype.
+ * Starts watching for the engine's gRPC `Cancel` call. Pulumi's SDK answers that call without notifying dynamic
+ * providers, and does not expose its gRPC server. This function therefore patches the prototype of all HTTP/2 servers
+ * to intercept their `stream` events.
  */
 function watchForCancel(): void {
   isWatching = true;

@@ -41,8 +41,10 @@ const serverIdsKey = (members: Member[]): string =>
     .join();
 
 /**
- * Whether this is the old copy of a replaced resource, which has another CA than the current one. `check` refuses
- * replacements, but a state from an earlier release may hold such a copy. Deleting it must not affect the cluster.
+ * Checks whether these outputs belong to the leftover copy of a replaced `Cluster` resource. Such a copy has the same
+ * servers as the current resource, but a different CA. Deleting the copy must not affect the cluster.
+ *
+ * `check` refuses replacements, so only a state from an earlier release can contain such a copy.
  */
 function isReplacedCopy({ members, authority }: Partial<Outputs>): boolean {
   if (!members || !authority) return false;
@@ -90,7 +92,10 @@ const approvedSteps = (olds: Outputs, news: RawProperties): ApprovedPlan => ({
   resuming: interruptedRuns(olds, news).length > 0,
 });
 
-/** Returns the outputs of an update that changes no member. They keep what the journal knows of interrupted runs. */
+/**
+ * Returns the outputs of an update that only stores new arguments and changes no member. The outputs also record what
+ * interrupted runs may have changed, such as added members and SSH keys.
+ */
 const storeArguments = (olds: Outputs, news: RawProperties): RawProperties =>
   toPlainJson({
     ...afterInterruption(olds, interruptedRuns(olds, news), (news as ClusterDocument).members),
@@ -116,7 +121,8 @@ export async function read(id: string, props: Outputs): Promise<dynamic.ReadResu
 }
 
 /**
- * Deletes a cluster without connecting to its members. Their servers are deleted too, so draining them is pointless.
+ * Deletes a `Cluster` resource. It does not connect to the members or drain them, because their servers are deleted
+ * too.
  */
 export async function remove(_id: string, props: Outputs): Promise<void> {
   if (isReplacedCopy(props)) return;

@@ -5,11 +5,12 @@ import type { Before } from "./index";
 import { throwRefusal } from "./preview/diff";
 
 /**
- * Keeps Pulumi from replacing servers that no safety check has seen, as `--replace` and `pulumi state taint` would.
+ * Tracks how many server replacements the current run may make in a cluster. The limit blocks replacements that bypass
+ * the safety checks, such as those from `--replace` and `pulumi state taint`.
  *
- * Before the engine deletes a resource in order to replace it, it diffs each dependent resource with the dependent
- * inputs unknown. That call does not name the server, so this module counts the calls and allows one for each member
- * whose replacement the Requirements resource has checked.
+ * Before Pulumi deletes a server to replace it, it calls the cluster's `diff` with `members` unknown. That call does
+ * not name the server, so the calls are counted instead. One call is allowed for each member whose replacement has
+ * passed the checks of the `Requirements` resource.
  */
 interface Allowance {
   /** The `replace` argument of this run. */
@@ -20,12 +21,12 @@ interface Allowance {
 
 const allowances = new Map<string, Allowance>();
 
-/** Records the replacements that this run has checked. */
+/** Records which members' servers this run may replace. */
 export function allowReplacements(cluster: ClusterDocument, replace: string[] = [], before?: Before): void {
   allowances.set(journalIdOf(cluster), { replace, before, used: 0 });
 }
 
-/** Counts one replacement, and refuses it if the run has checked no more. */
+/** Counts one server replacement. Throws if the run replaces more servers than have passed the safety checks. */
 export function countReplacement(state: Outputs): void {
   const allowance = allowances.get(journalIdOf(state));
   if (!allowance) return refuseIfProtected(state);
@@ -39,8 +40,9 @@ export function countReplacement(state: Outputs): void {
 }
 
 /**
- * Handles a command that skips the Requirements resource. `up --target-replace` and `destroy --target` make the same
- * call, so only `deletionProtection` can decide.
+ * Refuses a targeted deletion or replacement if the cluster has `deletionProtection`. Targeted commands skip the
+ * `Requirements` resource and its safety checks. The provider also cannot tell `up --target-replace` from `destroy
+ * --target`, so it treats both alike.
  */
 function refuseIfProtected({ owner, deletionProtection }: Outputs): void {
   if (!deletionProtection) return;
@@ -51,7 +53,7 @@ function refuseIfProtected({ owner, deletionProtection }: Outputs): void {
   );
 }
 
-/** Returns the members that are new in `replace`, and those whose last known server is already gone. */
+/** Returns the members whose servers may be replaced: those just added to `replace`, and those whose server is gone. */
 function replaceableMembers(state: Outputs, { replace, before }: Allowance): Outputs["known"] {
   const isRequested = (name: string) => replace.includes(name) && !state.replace?.includes(name);
   const isGone = (server: string) => before?.cluster !== undefined && before.servers[server] === undefined;

@@ -8,14 +8,18 @@ import { describePasswordChange, type Passwords } from "../security/passwords";
 import { datastoreByName } from "../datastores/index";
 
 /**
- * Marks a mounted volume as not yet grown to `size`. The status of a new or unreachable member is returned unchanged.
+ * Returns a member's status, changed to show that its volume still has to grow to `size` GiB. The status is returned
+ * unchanged if `size` is undefined or the volume is not mounted.
  */
 const withPendingGrowth = (status: MemberStatus, size: number | undefined): MemberStatus =>
   size !== undefined && "mounted" in status && status.mounted
     ? { ...status, mounted: false, volume: `${size} GiB` }
     : status;
 
-/** Returns a function that marks the changes from `olds` to `news` as still pending in a member's stored status. */
+/**
+ * Returns a function that adjusts a member's stored status for a preview. The adjusted status shows that the member has
+ * not yet received the argument changes from `olds` to `news`.
+ */
 export function markPendingChanges(
   olds: Pick<Outputs, "datastore" | "members" | "options" | "servers"> & Passwords,
   news: ClusterDocument,

@@ -17,17 +17,20 @@ export interface Plan<Action extends string = string> {
   deferred: string[];
 }
 
-/** The progress of a rollout. Both fields are unset for a new one. */
+/** The progress of a canary rollout. Both fields are unset when a rollout begins. */
 export interface RolloutState {
-  /** The members that an earlier plan of the same run deferred. They stay deferred after the canary has changed. */
+  /**
+   * The members that this run has already decided to leave unchanged until the next run. Passing them in keeps that
+   * decision when the run plans again after changing the canary.
+   */
   deferred?: string[];
-  /** Whether the run resumes an interrupted one, whose canary may be down or already changed. */
+  /** Whether this run resumes an interrupted run. The canary member may then be down or already changed. */
   resuming?: boolean;
 }
 
 /**
- * Returns the steps from the observed state to the desired state, or throws `Refused`. Runs, previews and `status` all
- * plan through this function, so whatever applies to every datastore belongs here.
+ * Returns the steps that lead from the observed state to the desired state. Throws `Refused` if no safe plan exists.
+ * Updates, previews and the `status` command all call this function, so rules for all datastores belong here.
  */
 export function planCluster<Options, Status extends MemberStatus, Action extends string>(
   datastore: Pick<Datastore<Options, Status, Action>, "plan">,
@@ -41,8 +44,8 @@ export function planCluster<Options, Status extends MemberStatus, Action extends
 }
 
 /**
- * Returns the members that wait for the canary. A CA rotation has no canary, because all members must trust the same
- * CAs.
+ * Returns the members that a canary rollout leaves unchanged until the next run. During a CA rotation there are none,
+ * because all members must trust the same CAs.
  */
 function deferredMembers(
   { members, canary, authorities = defaultAuthorities, pending = noServerChanges }: Desired,

@@ -4,9 +4,11 @@ import type { MemberStatus } from "../member/status";
 import { omitDefaultAuthorities } from "../security/authorities";
 
 /**
- * Returns the statuses that a preview assumes: the stored ones, and healthy where none is stored. In a running cluster,
- * a member that was still starting counts as healthy too, because the run observes it again. A member that was never
- * reached counts as a new server, unless it is leaving.
+ * Predicts the members' statuses for a preview, starting from the statuses stored by the last run or refresh:
+ * - A member without a stored status is assumed to be healthy.
+ * - In a running cluster, a member that was still starting is assumed to be healthy by now.
+ * - A member that was never reached is assumed to be a new server. The exception is a member that is being removed from
+ *   a running cluster, which is assumed to be healthy.
  */
 export function assumeStatuses<Status extends MemberStatus>(
   model: StatusModel<Status>,
@@ -31,7 +33,7 @@ export function assumeStatuses<Status extends MemberStatus>(
 export const stoppedStatuses = <Status>(model: StatusModel<Status>, members: string[]): Record<string, Status> =>
   Object.fromEntries(members.map((name) => [name, model.stopped(name, members)]));
 
-/** Returns the observed statuses as they are stored in Pulumi's state, without their volatile fields. */
+/** Removes the volatile fields from observed statuses, so that they can be stored in Pulumi's state. */
 export function toStoredStatuses<Status extends MemberStatus>(
   model: StatusModel<Status>,
   observed: Record<string, Status>,
@@ -45,9 +47,8 @@ export function toStoredStatuses<Status extends MemberStatus>(
 }
 
 /**
- * Returns the members whose hosts are new, each with the highest severity that its preflight findings may have. Only a
- * member without data may block the run. A cluster that has data and is down has no new hosts, so that no finding
- * delays its recovery.
+ * Returns the members with new servers, which need preflight checks. Each is mapped to the highest severity that a
+ * failed check may have: `error` for a member without data, and `warning` for a member with data.
  */
 export function newHosts<Status extends MemberStatus>(
   model: StatusModel<Status>,
@@ -55,6 +56,7 @@ export function newHosts<Status extends MemberStatus>(
   observed: Record<string, Status>,
 ): Record<string, Severity> {
   const statuses = Object.values(observed);
+  // Skip the checks for a cluster that has data and is down, so that they cannot delay its recovery.
   if (statuses.some(model.holdsData) && !statuses.some(model.isServing)) return {};
   const isNew = (status: Status | undefined) => status?.is === "down" && !status.mounted && !status.configured;
   const severityOf = (name: string): Severity => (model.holdsData(observed[name]!) ? "warning" : "error");

@@ -11,18 +11,20 @@ import type { Step } from "../planning/step";
 import type { Member, Desired } from "../planning/spec";
 import type { Software } from "../planning/versions";
 
-/** Everything that the core needs to manage one kind of database. */
+/** The interface that each kind of database implements, so that the provider can manage its clusters. */
 export interface Datastore<Options, Status extends MemberStatus, Action extends string> {
   options: OptionRules<Options, Status>;
-  /** Returns a member's requirements for its host. Where members have roles, the name gives the role. */
+  /** Returns what a member needs from its server. If the needs depend on a role, the member's name gives the role. */
   requirements(options: Options, member: string): MachineRequirements;
   /** Returns a member's current status. Changes nothing. */
   observe(cluster: RunContext<Options>, member: Member): Promise<Status>;
-  /** The facts from which the core predicts statuses for a preview, which has no SSH connection. */
+  /** Predicts the members' statuses in a preview, which cannot connect to them. */
   model: StatusModel<Status>;
   /**
-   * Returns the ordered steps from the observed state, which includes leaving members, to the desired state. It is
-   * pure, and throws `Refused` if no safe plan exists. Only `planCluster` calls it.
+   * Returns the ordered steps that lead from the observed state to the desired state. Throws `Refused` if no safe plan
+   * exists. `observed` includes the members that are being removed.
+   *
+   * This function must be pure. Only `planCluster` calls it.
    */
   plan(desired: Desired<Options>, observed: Record<string, Status>): Step<Action>[];
   disruption: DisruptionRules<Status>;
@@ -38,11 +40,11 @@ interface OptionRules<Options, Status> {
   passwordArgument: string;
   /** The options that cannot change once the cluster exists. */
   immutable: string[];
-  /** Returns the reason why the existing data forbid this change of options, if they do. */
+  /** Returns the reason why this change of options is incompatible with the existing data, or undefined. */
   checkChange?(before: Options, after: Options): string | undefined;
-  /** Returns the names in `configuration` that the desired server version may not know. It asks no server. */
+  /** Returns the setting names that the desired database version may not recognize, without querying a database. */
   unknownSettings?(names: string[], software: Software): UnknownSetting[];
-  /** Returns the status that a member would report while it has not yet received `change`. */
+  /** Returns the status that a member would report if the arguments had changed but the member had not been updated. */
   withPendingChange(status: Status, change: ArgumentChange<Options>): Status;
 }
 
@@ -50,27 +52,27 @@ interface OptionRules<Options, Status> {
 interface DisruptionRules<Status> {
   /** Returns how many of these members may be down at once, and the reason for that limit. */
   maxUnavailable(members: string[]): { most: number; because: string };
-  /** Returns a refusal if one of these members has a role that must be handed over before its server is replaced. */
+  /** Returns an error if one of these members must hand over its role, such as primary, before it is replaced. */
   checkReplaceable?(members: string[], observed: Record<string, Status>): Refused | undefined;
 }
 
 /** The operations that change members. */
 interface Actions<Options, Action extends string> {
-  /** The function that performs each action on one member. It must be idempotent, because a run can be interrupted. */
+  /** A function for each action, which performs it on one member. Each must be idempotent, as runs can be killed. */
   handlers: Record<Action, (cluster: RunContext<Options>, member: Member, step: Step<Action>) => Promise<void>>;
   /** For each action, whether a run may perform it only if the preview listed it. */
   approval: ApprovalRules<Action>;
-  /** Turns off a member's automatic recovery until the next run. Only for datastores that have such a recovery. */
+  /** Turns off a member's automatic recovery until the next run. Omit it if the datastore has no automatic recovery. */
   pauseRecovery?(cluster: RunContext<Options>, member: Member): Promise<void>;
 }
 
-/** The datastore's part of the command line. */
+/** The datastore-specific parts of the `status` and `client` CLI commands. */
 interface Commands<Options> {
   /** Returns a member's row for the `status` command. Changes nothing. */
   report(cluster: RunContext<Options>, member: Member): Promise<MemberReport>;
   /** Runs the user's database command as the administrator, and returns its output. */
   command(cluster: RunContext<Options>, guest: Guest, args: string[]): Promise<string>;
-  /** Returns the client command that reads the user's standard input, such as a dump. Omit it if there is none. */
+  /** Returns the command that pipes standard input, such as a dump, into the database. Omit it if unsupported. */
   stdinCommand?(cluster: RunContext<Options>, guest: Guest): Promise<StdinCommand>;
 }
 
@@ -84,7 +86,10 @@ export interface MemberReport {
   lag?: { words: string; measures: Record<string, number> };
   /** The installed version of the database. */
   version?: string;
-  /** The member's problem, and a command that shows details on the member. The default is the database's journal. */
+  /**
+   * The member's problem, if any. `shownBy` is a shell command that shows details on the member. Without it, `status`
+   * suggests reading the database's log.
+   */
   wrong?: { what: string; shownBy?: string };
 }
 
@@ -105,5 +110,5 @@ export interface StdinCommand {
   before?: string;
 }
 
-/** A datastore of any kind. The core passes a status only to the datastore that observed it. */
+/** A datastore of any kind. Erasing its types is safe, because it only receives statuses that it produced itself. */
 export type AnyDatastore = Datastore<unknown, MemberStatus, string>;

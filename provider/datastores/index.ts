@@ -1,6 +1,6 @@
 import type { AnyDatastore } from "./datastore";
 
-/** The datastores, each loaded on first use so that a preview does not wait for the code of the others. */
+/** A loader for each datastore. Loading is lazy, so that a preview loads only the datastores that it uses. */
 const loaders: Record<string, () => AnyDatastore> = {
   cassandra: () => require("./cassandra").cassandra,
   galera: () => require("./galera").galera,
@@ -9,7 +9,7 @@ const loaders: Record<string, () => AnyDatastore> = {
   vertica: () => require("./vertica").vertica,
 };
 
-/** Returns the datastore of this name. Its own types are erased, because a status only goes back to its datastore. */
+/** Loads and returns the datastore with this name, such as `galera`. Throws if the name is unknown. */
 export function datastoreByName(name: string): AnyDatastore {
   if (!Object.hasOwn(loaders, name))
     throw new Error(`unknown datastore ${JSON.stringify(name)}: must be one of ${Object.keys(loaders).join(", ")}`);

@@ -1,6 +1,6 @@
 import { z } from "zod";
 
-/** Returns the zod error option with the message "must be …". */
+/** Returns zod's `error` option for a message of the form "must be DESCRIPTION". */
 export const mustBe = (description: string): { error: string } => ({ error: `must be ${description}` });
 
 /** The schema of `restartTrigger`, which all datastores accept. Changing its value restarts the members. */
@@ -13,7 +13,7 @@ export const upgradeTrigger: z.ZodOptional<z.ZodString> = z
   .string(mustBe("a string. Changing it upgrades the database packages to their latest release, one member at a time"))
   .optional();
 
-/** The schema of `packages`: an apt source for the database, for use instead of the image's own sources. */
+/** The schema of `packages`: the apt repository to install the database from, instead of the image's default ones. */
 export const packageSourceSchema = z
   .strictObject(
     {

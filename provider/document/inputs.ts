@@ -3,7 +3,7 @@ import { z } from "zod";
 /** A public host key. Any text may surround the key itself. */
 const hostKey = z.string().regex(/(^|\s)AAAA/, { error: "must be a public host key, as printed by ssh-keyscan" });
 
-/** The settings for reaching guests over SSH. */
+/** The settings for reaching the members' servers over SSH. */
 const access = z.strictObject({
   user: z.string().min(1),
   privateKey: z.string().includes("PRIVATE KEY", { error: "must be a private key in PEM or OpenSSH format" }),
@@ -27,20 +27,27 @@ export type Authority = z.infer<typeof authority>;
 /** One server of a cluster. */
 const member = z.strictObject({ name: z.string(), address: z.string(), server: z.string(), volume: z.string() });
 
-/** The steps, under the title of the change as the only key. Pulumi would diff a bare list index by index. */
+/**
+ * A plan: its only key is a summary of the change, and the value lists the steps. It is not a plain list, because
+ * Pulumi would diff two unrelated plans index by index.
+ */
 const plan = z.record(z.string(), z.array(z.string()));
 
 /**
- * A password. Clients and servers read it from option files, some of which limit lines to 4 KiB and end them at a NUL.
+ * The schema of a password. Length and content are limited because passwords are written to option files. Some parsers
+ * of those files limit a line to 4 KiB, and end it at a NUL.
  */
 const password = z.string().regex(/^[^\0]{8,200}$/u, { error: "must have 8 to 200 characters and contain no NUL" });
 
-/** The passwords that stay valid beside the current one while clients switch over. */
+/** Previous passwords that remain valid while clients switch to the current one. */
 const formerPasswords = z
   .array(password, { error: "must be a list of passwords" })
   .max(3, { error: "must have at most 3 passwords. Remove those that clients no longer use" });
 
-/** A journal entry. It is validated loosely, because the cluster may have refused the arguments that it records. */
+/**
+ * The arguments of one run, as the `Journal` resource recorded them. The schema is loose, because arguments are
+ * recorded before they are validated.
+ */
 const journalEntry = z.object({
   revision: z.number(),
   arguments: z.object({
@@ -71,7 +78,10 @@ export const inputsSchema = z.object({
   resource: z.string().optional(),
   members: z.array(member).min(1),
   options: z.record(z.string(), z.unknown()),
-  /** The requested server and volume settings. Those resources ignore changes, so a change is refused here instead. */
+  /**
+   * The requested server and volume settings. The OpenStack resources ignore most changes to them, so the cluster
+   * applies or refuses those changes.
+   */
   servers: z.record(z.string(), z.unknown()),
   access,
   rootPassword: password,
@@ -80,9 +90,9 @@ export const inputsSchema = z.object({
   /** The names of the certificate authorities. All are trusted, and the first signs the members' certificates. */
   authorities: z.array(z.string()).min(1).optional(),
   deletionProtection: z.boolean(),
-  /** Maintenance mode. While it is on, runs change no guest. */
+  /** Maintenance mode. While it is on, nothing on the members' servers is changed. */
   maintenance: z.boolean().optional(),
-  /** Leaving members that are permanently unreachable. */
+  /** Permanently unreachable members, to be removed without their cooperation. */
   forget: z.array(z.string()).optional(),
   /** Members whose servers must be recreated. */
   replace: z.array(z.string()).optional(),
@@ -102,7 +112,10 @@ export const inputsSchema = z.object({
   cloud: z.string().optional(),
   /** The login settings of the OpenStack provider that manages the cluster's servers, without secrets. */
   login: z.record(z.string(), z.unknown()).optional(),
-  /** The journal's revision for this run or, in the outputs, for the last run that returned. Absent in older states. */
+  /**
+   * The sequence number that the `Journal` resource gave to a run. In the inputs, this is the current run. In the
+   * outputs, it is the last run that was not killed. Absent in states from older releases.
+   */
   revision: z.number().optional(),
   /** Earlier runs that may have been interrupted. They are not stored in the outputs. */
   unfinished: z.array(journalEntry).optional(),
@@ -113,25 +126,25 @@ export type Inputs = z.infer<typeof inputsSchema>;
 /** The outputs of a Cluster resource, which Pulumi stores in its state. */
 export const outputsSchema = inputsSchema.extend({
   stateVersion: z.literal(1),
-  /** A run sets `ready` or `failed`. A refresh moves between `ready`, `degraded` and `unreachable`. */
+  /** The cluster's health. An update sets `ready` or `failed`. A refresh sets `ready`, `degraded` or `unreachable`. */
   status: z.enum(["ready", "degraded", "unreachable", "failed"]),
-  /** The members whose removal is not confirmed: the desired ones, and those that still have to leave. */
+  /** All members that may belong to the cluster: the desired members, and those that are still being removed. */
   known: z.array(member),
   /** The last observed status of each member, without counters or timestamps. */
   seen: z.record(z.string(), z.unknown()),
-  /** The members that were unreachable at the last observation. Their entries in `seen` are older. */
+  /** The members that the last run or refresh could not reach. Their statuses in `seen` are from an earlier one. */
   unreached: z.array(z.string()),
   /** The flavor that each server was last given. Absent in older states. */
   flavors: z.record(z.string(), z.string()).optional(),
   /** The image that each server was last given. Absent in older states. */
   images: z.record(z.string(), z.string()).optional(),
-  /** The requests that the cloud did not honor, as last observed. Absent in older states. */
+  /** Server placements that violate `locality` or `availabilityZones`. Absent in states from older releases. */
   warnings: z.array(z.string()).optional(),
-  /** Private keys from unfinished runs that members may still accept beside the current one. */
+  /** SSH private keys that unfinished runs used. Members may still accept them in addition to the current key. */
   formerKeys: z.array(z.string()).optional(),
   /** The reasons why the last run failed. */
   failure: z.array(z.string()).optional(),
-  /** The pinned host keys: the first key that each server presented, by server ID, and the bastion's by `host:port`. */
+  /** SSH host keys, pinned on first use. A member's is stored under its server ID, the bastion's under `host:port`. */
   pins: z.record(z.string(), z.string()),
 });
 export type Outputs = z.infer<typeof outputsSchema>;
@@ -144,8 +157,8 @@ export function parseOrThrow<T>(schema: z.ZodType<T>, value: unknown, label: str
 }
 
 /**
- * Returns a cluster's options with defaults filled in. An invalid value is kept as given: `check` refuses new invalid
- * values, so it can only be one that the cluster had before a release added the rule.
+ * Returns a cluster's options with defaults filled in. An invalid value is kept as it is, so that an existing cluster
+ * still works after a release adds a stricter rule. Refusing new invalid values is left to `check`.
  */
 export function optionsWithDefaults<Options>(
   schema: z.ZodType<Options> & Pick<z.ZodObject, "shape">,

@@ -4,30 +4,33 @@ import { flavorOf, imageOf, unknownFlavorOrImage } from "./servers";
 import { toPlainJson } from "./unknowns";
 import { membersWithSwappedVolume } from "./volumes";
 
-/** The arguments with which a run may have changed members. */
+/** The cluster arguments that one run of `pulumi up` used, as the `Journal` resource records them. */
 export type RunArguments = JournalEntry["arguments"];
 
 /**
- * The write-ahead log of a cluster. Pulumi records a resource only when its operation returns, so a killed run leaves
- * no trace in the cluster's state. The journal is a separate resource that Pulumi saves before the cluster's operation
- * begins. The cluster stores the revision of the last run that returned, so every later revision was interrupted.
+ * The write-ahead log of a cluster, which lets a run detect that an earlier run was killed.
+ *
+ * Pulumi saves a resource only when its operation returns, so a killed run leaves no trace in the cluster's state. The
+ * journal is a separate resource, which Pulumi saves before the cluster's operation begins. Each run that has work to
+ * do gets a revision number, and the cluster stores that number when its operation returns. Any higher revision in the
+ * journal therefore belongs to an interrupted run.
  */
 export interface Journal {
-  /** A counter that increases with every run that has work to do. */
+  /** The number of the latest run. It increases with every run that has work to do. */
   revision: number;
-  /** The arguments of that run. */
+  /** The arguments of the latest run. */
   current: RunArguments;
-  /** The runs before it that were not known to have returned, oldest first. */
+  /** Earlier runs that may have been interrupted, oldest first. */
   earlier: JournalEntry[];
-  /** New CAs by name. They are saved here first, because members trust them before a run returns. */
+  /** Newly created CAs, by name. Saving them here keeps a killed run from losing a CA that members already trust. */
   authorities?: Record<string, Authority>;
 }
 
-/** Returns the ID of a cluster within its stack. The cluster's journal has this ID, and its guards refer to it. */
+/** Returns the ID of a cluster within its stack, `DATASTORE/NAME`. Its `Journal` resource has the same ID. */
 export const journalIdOf = ({ datastore, owner }: Pick<Inputs, "datastore" | "owner">): string =>
   `${datastore}/${owner.cluster}`;
 
-/** Picks the arguments that the journal records from a cluster's document. */
+/** Picks from a cluster's inputs the arguments that its `Journal` resource records. */
 export function runArgumentsOf(document: RawProperties): RunArguments {
   const { members, options, servers, access, rootPassword, formerPasswords, authorities } = document as Inputs;
   const { state, maintenance, forget, replace, recovery } = document as Inputs;
@@ -43,26 +46,24 @@ export const entriesOf = ({ revision, current, earlier }: Journal): JournalEntry
   { revision, arguments: current },
 ];
 
-/** Returns the entries after `revision`, except those of runs in maintenance, which change no member. */
+/** Returns the journal entries newer than `revision`. Runs in maintenance mode are skipped, as they change nothing. */
 export const entriesAfter = (revision: number | undefined, entries: JournalEntry[]): JournalEntry[] =>
   entries.filter((entry) => entry.revision > (revision ?? 0) && entry.arguments.maintenance !== true);
 
-/**
- * Returns the arguments of the runs that were interrupted since the stored state was written, oldest first.
- *
- * A run that swaps a volume is refused after the journal has recorded it, but before it begins. It does not count, or
- * the next run would skip that refusal. After a real interruption such a run does begin, so it counts then.
- */
+/** Returns the arguments of the runs that were interrupted since the stored state was written, oldest first. */
 export function interruptedRuns(
   stored: Partial<Pick<Outputs, "revision" | "known">> | undefined,
   { unfinished = [] }: Pick<Inputs, "unfinished">,
 ): RunArguments[] {
   const runs = entriesAfter(stored?.revision, unfinished).map((entry) => entry.arguments);
+  // A run that gives a member a different volume is recorded in the journal, but refused before it changes anything.
+  // Counting it as interrupted would let the next run skip that refusal. After a real interruption, however, such a run
+  // is not refused. So skip these runs only at the start of the list.
   const first = runs.findIndex(({ members }) => membersWithSwappedVolume(stored?.known ?? [], members).length === 0);
   return first === -1 ? [] : runs.slice(first);
 }
 
-/** Returns `document` with the arguments of a recorded run in place of its own. */
+/** Returns a copy of a cluster's inputs in which the arguments are those of an earlier run. */
 export function withArguments<T extends Pick<ClusterDocument, "rootPassword">>(document: T, run: RunArguments): T {
   const { members, options, servers, formerPasswords, authorities, state, forget, replace, recovery } = run;
   return toPlainJson({
@@ -73,8 +74,9 @@ export function withArguments<T extends Pick<ClusterDocument, "rootPassword">>(d
 }
 
 /**
- * Returns the members that may belong to the cluster: those of the stored state, and those that an interrupted run may
- * have added and that `wanted` no longer has. A member that is to leave has the server that it was last given.
+ * Returns all members that may belong to the cluster. These are the members in the stored state, plus those that an
+ * interrupted run may have added and that are no longer desired. A member that is no longer desired is returned with
+ * the most recent server recorded for it.
  */
 export function possibleMembers(
   known: Inputs["members"],
@@ -88,8 +90,10 @@ export function possibleMembers(
 }
 
 /**
- * Returns the stored state as it would be if the interrupted runs had failed in order: it lists their members and SSH
- * keys, and no longer claims to know the flavors and images that they may have changed.
+ * Returns the stored state, updated with what the interrupted runs may have changed:
+ * - The status becomes `failed`.
+ * - Members and SSH keys that those runs may have added are included.
+ * - Flavors and images that those runs may have changed are marked as unknown.
  */
 export function afterInterruption(stored: Outputs, runs: RunArguments[], desired: Inputs["members"]): Outputs {
   if (runs.length === 0) return stored;

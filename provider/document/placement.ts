@@ -2,8 +2,8 @@ import { hasUnknown, isUnknown } from "./unknowns";
 import { volumeOf } from "./volumes";
 
 /**
- * A member's requested and actual zone and volume type. A value is absent if the cloud may choose it, or does not
- * report it.
+ * A member's zone and volume type, both as requested (`asked`) and as the cloud reports them (`has`). A requested value
+ * is absent if the cloud may choose. A reported value is absent if the cloud did not return it.
  */
 export interface ObservedPlacement {
   asked: Partial<Record<"zone" | "volumeType", string>>;
@@ -13,8 +13,9 @@ export interface ObservedPlacement {
 const labels = { zone: "zone", volumeType: "volume type" } as const;
 
 /**
- * Returns a description of the required move for each member that has the wrong zone or volume type. A move recreates
- * the member's server and volume. Members that are still being created are skipped, because their placement is unknown.
+ * Describes how each misplaced member has to move, such as "zone az1 to az2". A member is misplaced if its zone or
+ * volume type is not the requested one. Members that are still being created are skipped, because their placement is
+ * unknown.
  */
 export function describePendingMoves(placements: Record<string, ObservedPlacement>): Record<string, string> {
   const differences = Object.entries(placements).map(([name, member]) => [name, differencesOf(member).join(", ")]);
@@ -30,7 +31,7 @@ function differencesOf({ asked, has }: ObservedPlacement): string[] {
     .map((key) => `${labels[key]} ${has[key]} to ${desired[key]}`);
 }
 
-/** Returns the names of the placement arguments that changed. */
+/** Returns the names of the changed arguments that set zones or volume types. */
 export function changedPlacementArguments(
   previous: Record<string, unknown>,
   desired: Record<string, unknown>,
@@ -51,5 +52,5 @@ export function changedPlacementArguments(
   ].filter((argument) => argument !== false);
 }
 
-/** The instructions for moving members. Only one moves per run, because all the others must be running meanwhile. */
+/** Advice on moving members to another zone or volume type. They move one per run, as the others must stay up. */
 export const moveOneAtATimeAdvice = "add one member to `replace` per `pulumi up`";

@@ -12,8 +12,9 @@ export interface UnsupportedChange {
 }
 
 /**
- * Returns the changes of server and volume arguments that cannot be applied. The existing resources would silently
- * ignore them, so they must be refused. A member's overrides may change only if it is not in `staying`.
+ * Returns the changes of server and volume arguments that cannot be applied. They must be refused, because the existing
+ * resources would silently ignore them. `staying` lists the existing members that remain in the cluster. Only those
+ * members' overrides are compared.
  */
 export function unsupportedServerChanges(olds: Raw, news: Raw, staying: string[]): UnsupportedChange[] {
   const [previous, desired] = [withoutChangeableArguments(olds), withoutChangeableArguments(news)];
@@ -35,7 +36,7 @@ export function unsupportedServerChanges(olds: Raw, news: Raw, staying: string[]
 
 const shrinkReason = "would shrink volumes, which OpenStack does not support";
 
-/** Removes the arguments that can change on an existing cluster, through Nova, on the guest or by replacing members. */
+/** Returns the server settings without those that an existing cluster can change, such as flavor and image. */
 function withoutChangeableArguments(servers: Raw): Raw {
   if (isUnknown(servers)) return servers;
   const {
@@ -69,7 +70,10 @@ export const membersToResize = (previous: Raw, desired: Raw, members: string[]):
     return before !== undefined && after !== undefined && before !== after;
   });
 
-/** Stored in `flavors` and `images` when only Nova can tell what a server has. It equals no flavor or image name. */
+/**
+ * The value stored for a server's flavor or image when it is uncertain, so that Nova must be asked. It never equals a
+ * real name.
+ */
 export const unknownFlavorOrImage = "";
 
 /** Returns the requested flavor of a member's server, or undefined while it is unknown. */
@@ -86,7 +90,10 @@ export const imageOf = ({ image }: Raw): string | undefined =>
 
 const argumentName = (key: string): string => (key === "volumeSize" ? "volume.size" : key);
 
-/** Returns the previous overrides of the staying members, merged with the desired overrides of all other members. */
+/**
+ * Merges two versions of `memberOverrides`. Members listed in `staying` keep their previous overrides, and all other
+ * members get their desired overrides.
+ */
 function mergeOverrides(previous: Raw, desired: Raw, staying: string[]): unknown {
   const overridesWhere = (servers: Raw, predicate: (name: string) => boolean) =>
     Object.entries((servers.memberOverrides ?? {}) as Raw).filter(([name]) => predicate(name));

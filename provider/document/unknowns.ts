@@ -4,7 +4,7 @@ import { runtime, type dynamic } from "@pulumi/pulumi";
 /** Checks whether a value is unknown. In a preview, an unknown value of any type arrives as a special string. */
 export const isUnknown = (value: unknown): boolean => value === runtime.unknownValue;
 
-/** Checks whether any part of `value` is unknown, in which case no rule that depends on it can be checked. */
+/** Checks whether a value, or anything nested in it, is still unknown in a preview. */
 export const hasUnknown = (value: unknown): boolean =>
   isUnknown(value) || (typeof value === "object" && value !== null && Object.values(value).some(hasUnknown));
 
@@ -17,7 +17,7 @@ export function differingKeys(previous: unknown, desired: unknown): string[] {
   );
 }
 
-/** Marks a value that `check` generated as secret. The provider sees plain values, so the engine cannot infer this. */
+/** Marks a value that `check` generated as a Pulumi secret. The engine cannot tell by itself that it is secret. */
 export const markAsSecret = <T>(value: T): T => ({ [runtime.specialSigKey]: runtime.specialSecretSig, value }) as T;
 
 /** Marks each of the values as secret. */
@@ -33,5 +33,5 @@ export const redactCheckFailure = ({ property, reason }: dynamic.CheckFailure): 
   reason: `${property}: ${reason}`,
 });
 
-/** Converts a value to plain JSON. An `undefined` or a Date in a result would fail the call after its work is done. */
+/** Converts a value to plain JSON. Pulumi would fail a finished operation if its result had `undefined` or a Date. */
 export const toPlainJson = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T;

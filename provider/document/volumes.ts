@@ -9,7 +9,7 @@ export interface VolumeSpec {
   type?: string;
 }
 
-/** Returns a member's requested volume: the one for its role in `volumes`, or else the cluster-wide one. */
+/** Returns the requested size and type of a member's volume. An entry in `volumes` overrides the cluster's values. */
 export function volumeOf(servers: Raw, name: string): VolumeSpec {
   if (isUnknown(servers) || isUnknown(servers.volumes)) return {};
   const roleVolume = (servers.volumes as Record<string, Raw> | undefined)?.[name];
@@ -33,7 +33,7 @@ export function volumeArgument(servers: Raw, name: string, key: keyof VolumeSpec
   return volumeOf(servers, name)[key] === common ? `volume.${key}` : "volumes";
 }
 
-/** Returns the names of the members that get another volume while they keep their server. */
+/** Returns the names of the members whose volume ID changes while their server ID stays the same. */
 export const membersWithSwappedVolume = (before: Inputs["members"], after: Inputs["members"]): string[] =>
   after
     .filter(({ volume }) => !isUnknown(volume))

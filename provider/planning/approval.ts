@@ -1,15 +1,15 @@
 import type { Step } from "./step";
 
-/** Decides whether a run may perform a step that its preview did not list. Every step of every datastore has one. */
+/** The rule on whether an update may perform a step that its preview did not list. Every action has such a rule. */
 export interface ApprovalRule<Action extends string = string> {
   /**
-   * - `never`: the step takes no member out of service and discards no data.
-   * - `unlessResuming`: the preview must list the step, unless the run resumes interrupted work, whose progress no
-   *   preview can know.
-   * - `always`: the step cannot be undone, so the preview must list it in any case.
+   * When the preview must have listed the step:
+   * - `never`: for steps that take no member out of service and discard no data.
+   * - `unlessResuming`: except when resuming an interrupted run, because a preview cannot know how far that run got.
+   * - `always`: for steps that cannot be undone.
    */
   required: "never" | "unlessResuming" | "always";
-  /** Other steps that approve this one for the same member, because they do at least as much to it. */
+  /** Actions whose approval includes this one, for the same member. For example, a resize includes a restart. */
   coveredBy?: readonly Action[];
   /** Set if the step affects the member named in its `argument`, regardless of which member runs it. */
   affects?: "argument";
@@ -20,9 +20,9 @@ export type ApprovalRules<Action extends string = string> = Record<Action, Appro
 /** The steps that the preview listed for a run. */
 export interface ApprovedPlan {
   steps: Step[];
-  /** Further steps that count as listed. */
+  /** Additional steps that are approved although the preview did not list them. */
   implied?: Step[];
-  /** The run continues work that was interrupted, so `steps` is only an estimate. */
+  /** Whether the run resumes an interrupted run, in which case `steps` is only an estimate. */
   resuming: boolean;
 }
 
@@ -48,8 +48,8 @@ export const commonApprovalRules = {
 } satisfies ApprovalRules;
 
 /**
- * Returns the steps of `plan` that need approval and do not have it, each reduced to its unapproved members. A step
- * without members stands for the same step on any member, in the plan as well as in the preview.
+ * Returns the steps of `plan` that the preview should have listed but did not. Each returned step names only the
+ * members that were not approved. A step with no members matches the same action on any member.
  */
 export function unapprovedSteps(plan: Step[], approved: ApprovedPlan, rules: ApprovalRules): Step[] {
   const affectedMembers = ({ do: action, on, argument }: Step): string[] =>

@@ -3,8 +3,8 @@ import type { Step } from "./step";
 import { noServerChanges, type PendingServerChanges } from "./spec";
 
 /**
- * Checks whether a step briefly takes a serving member out of service. Steps on members that are down or unresponsive
- * do not count, because those are already out of service and the rest of the cluster is waiting for them.
+ * Checks whether a step briefly takes a working member out of service. A step on a member that is down or unresponsive
+ * does not count, because that member is already out of service.
  */
 export const takesMemberOutOfService = ({ do: action, argument }: Pick<Step, "do" | "argument">): boolean =>
   ["restart", "resize", "rebuild"].includes(action) && argument !== "idle" && argument !== "silent";
@@ -18,19 +18,20 @@ interface RolloutStatus {
 }
 
 /**
- * Checks whether all desired members are up and none is leaving. A canary is meaningful only then. Otherwise the change
- * is applied to all members, and stops at the first one that fails.
+ * Checks whether all desired members are up and no member is being removed. A canary rollout requires this. Otherwise
+ * the change is applied to all members, and stops at the first member that fails.
  */
 export const areAllMembersUp = (members: string[], observed: Record<string, unknown>): boolean =>
   members.every((name) => (observed[name] as RolloutStatus | undefined)?.is === "up") &&
   Object.keys(observed).every((name) => members.includes(name));
 
 /**
- * Returns the members whose change is deferred until after the canary, if no member has the new settings, flavor or
- * image yet. Once one member has the change, the rollout continues, and a revert is not deferred either.
+ * Returns the members that a canary rollout leaves unchanged until the next run: all except the last member. The list
+ * is empty unless every member is up and still needs the new settings, flavor or image. So the second run changes all
+ * remaining members, and reverting the canary takes only one run.
  *
- * The canary is the last member: a preview must name it without knowing which member clients write to, and most clients
- * connect to the first.
+ * The canary is the last member, because most clients connect to the first. A preview cannot find out which member the
+ * clients really use.
  */
 export function deferredByCanary(
   members: string[],
@@ -46,8 +47,9 @@ export function deferredByCanary(
 }
 
 /**
- * Returns the deferred members for a run that resumes an interrupted one. The canary may be down or already changed,
- * and the other members stay deferred if none of them has received the change.
+ * Returns the members that a canary rollout leaves unchanged when it resumes after an interruption. The canary (the
+ * last member) may be down or already changed by then. The other members are returned only if all of them are up and
+ * still need the change.
  */
 export function stillDeferredByCanary(
   members: string[],
@@ -68,8 +70,8 @@ const hasPendingChange = (
 ): boolean => configured === false || current === false || name in resize || name in rebuild;
 
 /**
- * Returns the statuses with the deferred members shown as up to date, so that the planner leaves them alone. Their
- * versions are dropped, and their packages count as installed even if they are not of the desired version.
+ * Makes the members that wait for a canary look up to date, so that the planner does not change them. `deferred` names
+ * those members. In the returned statuses they have no version, and their packages count as installed.
  */
 export const maskDeferredChanges = <Status>(
   deferred: string[],
@@ -91,7 +93,7 @@ export const maskDeferredChanges = <Status>(
     }),
   );
 
-/** Returns the pending server changes of the members that are not deferred. */
+/** Returns the pending resizes and rebuilds, leaving out those of the members listed in `deferred`. */
 export function pendingChangesExcept(
   deferred: string[],
   { resize, rebuild }: PendingServerChanges,

@@ -2,8 +2,8 @@ import { Refused } from "../errors";
 import type { Step } from "./step";
 
 /**
- * The status fields that a shutdown reads. All datastores have them. `held` means that the volume's marker prevents the
- * database from starting.
+ * The status fields that are needed to plan a shutdown. All datastores have them. `held` means that a flag on the
+ * member's volume keeps its database from starting.
  */
 interface ShutdownStatus {
   is: string;
@@ -14,25 +14,25 @@ interface ShutdownStatus {
 
 interface ShutdownInput<Status> {
   members: string[];
-  /** The statuses of all members that count for quorum, including leaving ones. */
+  /** The statuses of all members that count for quorum, including those that are being removed. */
   sights: [name: string, status: Status][];
-  /** A description of the members' statuses, for refusals. */
+  /** A description of the members' statuses, for error messages. */
   evidence: string;
-  /** Checks whether a member has joined a complete cluster that consists of exactly these members. */
+  /** Checks whether a member is part of a running cluster that has all desired members and no others. */
   isIn(status: Status): boolean;
   /** Returns the running members in shutdown order. The members of one group stop in parallel. */
   inOrder(running: string[]): string[][];
 }
 
-/** The note beside each `hold` step. */
+/** The note that a plan prints beside each `hold` step, which stops a database and keeps it stopped. */
 const note = "stopped until `state` is running again";
 
 /**
- * Returns the steps that shut a cluster down from its current state, without starting any member. A shutdown begins
- * only if all members have joined or none is running. Once a member is held, the shutdown continues regardless, because
- * leaving the others running would not repair a later failure.
+ * Returns the steps that stop all databases of a cluster and keep them stopped. No member is started.
  *
- * Members that are already down are held first and in parallel, because that stops nothing.
+ * - A shutdown begins only if all members have joined the cluster, or if none is running.
+ * - A shutdown that has begun continues even if a member fails, because stopping halfway would repair nothing.
+ * - Members that are already down are handled first and in parallel, because that interrupts nothing.
  */
 export function planShutdown<Status extends ShutdownStatus>({
   members,

@@ -1,7 +1,7 @@
 /** One server of a cluster. Its name never changes. */
 export interface Member {
   name: string;
-  /** The address at which the other members and the provider reach it. */
+  /** The IP address at which the other members and the provider reach this member. */
   address: string;
   /** The ID of the Nova server. A new ID under the same name means that the server was replaced. */
   server: string;
@@ -22,7 +22,7 @@ export interface Owner {
 export interface Recovery {
   /** The member whose data the cluster is started from. */
   from: string;
-  /** A hash that identifies the state of all members at the time of the decision. */
+  /** A hash of the state that all members were in when the user made the decision. */
   evidence: string;
 }
 
@@ -59,11 +59,11 @@ export interface Desired<Options = unknown> {
   members: string[];
   /** The datastore's options. Undefined while they are unknown in a preview. */
   options?: Options;
-  /** Leaving members that are permanently unreachable. They are treated as gone if the cluster agrees that they are. */
+  /** Permanently unreachable members that are being removed. Each counts as gone once the cluster also reports so. */
   forget?: string[];
   /** The names of the certificate authorities. All are trusted, and the first signs the members' certificates. */
   authorities?: string[];
-  /** Members whose servers are about to be recreated on request, not because they were lost. */
+  /** Members whose servers are about to be recreated because the user asked for it, rather than after a failure. */
   replace?: string[];
   /** The pending resizes and rebuilds of the members' servers. */
   pending?: PendingServerChanges;
@@ -80,7 +80,7 @@ export interface Desired<Options = unknown> {
   state?: RunState;
 }
 
-/** The members whose servers need a different flavor (`resize`) or image (`rebuild`), each with the desired name. */
+/** The servers that need a new flavor (`resize`) or image (`rebuild`). Each maps a member to the flavor or image. */
 export interface PendingServerChanges {
   resize: Record<string, string>;
   rebuild: Record<string, string>;
@@ -91,6 +91,6 @@ export const noServerChanges: PendingServerChanges = { resize: {}, rebuild: {} }
 export const memberNamesOf = ({ members }: Pick<ClusterSpec<unknown>, "members">): string[] =>
   members.map(({ name }) => name);
 
-/** Returns the known members that are no longer desired. */
+/** Returns the members that are being removed: those in `known` that the desired cluster does not list. */
 export const leavingMembersOf = (desired: Pick<ClusterSpec<unknown>, "members">, known: Member[]): Member[] =>
   known.filter(({ name }) => !memberNamesOf(desired).includes(name));

@@ -1,6 +1,6 @@
 /**
- * An action, and the members on which it runs in parallel. If `on` is empty, the members are known only after the
- * preceding steps have run.
+ * One step of a plan: an action, and the members on which it runs in parallel. If `on` is empty, the members are known
+ * only after the preceding steps have run.
  */
 export interface Step<Action extends string = string> {
   do: Action;
@@ -21,20 +21,20 @@ export const parallelSteps = <Action extends string>(action: Action, on: string[
 export const sequentialSteps = <Action extends string>(action: Action, on: string[]): Step<Action>[] =>
   on.flatMap((name) => parallelSteps(action, [name]));
 
-/** Returns a step without members for each action that is set to true. A later plan determines the members. */
+/** Returns a placeholder step for each action that is set to true. Its members are filled in by a later plan. */
 export const stepsWithoutMembers = <Action extends string>(actions: Record<Action, boolean>): Step<Action>[] =>
   (Object.keys(actions) as Action[]).filter((action) => actions[action]).map((action) => ({ do: action, on: [] }));
 
 /**
- * Returns steps that restart unresponsive members one at a time. A member may recover by itself once another has been
- * restarted. It then only receives its settings, and is not restarted.
+ * Returns steps that restart unresponsive members one at a time. Restarting one member may unblock another. A member
+ * that responds again before its turn only gets its settings updated, and is not restarted.
  */
 export const restartUnresponsiveSteps = (on: string[]): Step<"restart">[] =>
   sequentialSteps("restart", on).map((step) => ({ ...step, argument: "silent", note: "if still unresponsive" }));
 
 /**
- * Returns the steps that resize or rebuild servers whose databases are down. These serve no clients, so all servers
- * with the same target flavor or image change in parallel.
+ * Returns the steps that resize or rebuild servers whose databases are down. Such servers have no clients, so all
+ * servers with the same target flavor or image change in parallel.
  */
 export const offlineServerSteps = <Action extends "resize" | "rebuild">(
   action: Action,
@@ -49,9 +49,9 @@ export const offlineServerSteps = <Action extends "resize" | "rebuild">(
   }));
 
 /**
- * Returns the number of quorum members that may be out of service at once, and the reason for that limit. A majority
- * must remain even if one more member fails. The limit is at least one, because every restart takes a member out.
- * `noun` is the term for these members in the reason.
+ * Returns how many of `count` voting members may be out of service at once, and the reason for that limit. A majority
+ * must remain even if one more member fails. The limit is at least 1, or no member could ever be restarted. `noun` is
+ * what the reason calls the members, such as "primaries".
  */
 export function maxUnavailableForQuorum(count: number, noun = "members"): { most: number; because: string } {
   const most = Math.max(1, Math.ceil(count / 2) - 2);
@@ -63,11 +63,13 @@ export function maxUnavailableForQuorum(count: number, noun = "members"): { most
 }
 
 /**
- * Merges queues of rounds into a rolling update. A round is the list of steps that takes one member out of service and
- * brings it back. The rounds of one queue run in order, and up to `batchSize` queues advance together.
+ * Builds the steps of a rolling update that changes up to `batchSize` members at a time.
  *
- * Rounds with identical steps are merged, so that each step finishes on all of their members before the next begins.
- * Actions in `sequentialActions` still run on one member at a time.
+ * @param queues Lists of rounds. A round is the steps that take one member out of service and bring it back. The rounds
+ * of one queue run in order.
+ * @param batchSize The number of queues that advance together. Their rounds are merged if they have the same steps, so
+ * that each step finishes on all of those members before the next step begins.
+ * @param sequentialActions Actions that run on one member at a time, even in a merged round.
  */
 export function inBatches<Action extends string>(
   queues: Step<Action>[][][],
@@ -96,7 +98,10 @@ export function inBatches<Action extends string>(
   return remaining.length === 0 ? steps : [...steps, ...inBatches(remaining, batchSize, sequentialActions)];
 }
 
-/** Returns a step's note for a preview: the first description of this pending change in the members' statuses. */
+/**
+ * Returns the note that a preview prints beside a step that changes settings, volume size or passwords. The text comes
+ * from `field` in the first status that has it.
+ */
 export const pendingChangeNote = (
   field: "settings" | "volume" | "passwords",
   statuses: [name: string, status: object][],

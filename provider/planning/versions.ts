@@ -3,8 +3,8 @@ import type { Step } from "./step";
 import type { PendingServerChanges } from "./spec";
 
 /**
- * The supported upgrades: for each major version, the versions that may open its data. `document` links to the vendor's
- * source.
+ * The major upgrades that a vendor supports. `to` maps each version to the versions that it can be upgraded to.
+ * `document` is the URL of the vendor's documentation on these upgrades.
  */
 export interface UpgradePaths {
   document: string;
@@ -28,7 +28,10 @@ export function softwareOf(options: unknown): Software {
   return { vendor, version };
 }
 
-/** Fills in the previously requested version for an installed member whose version has not been observed yet. */
+/**
+ * Returns a member's status with a missing version filled in from the previous `version` argument. This applies only if
+ * the database is installed but its version was never observed.
+ */
 export const withAssumedVersion = <Status extends MemberVersions & { installed: boolean }>(
   status: Status,
   previousOptions: { version?: string } | undefined,
@@ -60,7 +63,7 @@ const sourceVersion = ({ version, writtenBy }: MemberVersions): string | undefin
 
 type VersionsByMember = [name: string, status: MemberVersions][];
 
-/** Describes the members' versions and the desired version for a refusal. Members that match are listed together. */
+/** Describes the members' versions and the desired version for an error. Members with equal versions are grouped. */
 function describeVersions(members: VersionsByMember, desired: string | undefined): string {
   const namesByDescription = new Map<string, string[]>();
   for (const [name, { version, writtenBy }] of members) {
@@ -75,9 +78,11 @@ function describeVersions(members: VersionsByMember, desired: string | undefined
 }
 
 /**
- * Returns the pending major upgrade of each member. It relies on the installed version and on the version that last
- * opened the data, never on earlier arguments. Throws `Refused` for a downgrade, for an upgrade path that the vendor
- * does not support, and for a version change without a new image.
+ * Returns the pending major upgrade of each member. The starting point is the version that last opened the member's
+ * data, or else the installed version. Earlier arguments are never used. Throws `Refused` for:
+ * - a downgrade;
+ * - an upgrade path that the vendor does not support;
+ * - a version change without a new image.
  */
 export function planMajorUpgrades(
   desired: string | undefined,
@@ -111,8 +116,8 @@ export function planMajorUpgrades(
 }
 
 /**
- * Refuses to open data with an older version than the one that last opened them. For a member that will be rebuilt,
- * only the data count, because the installed version disappears with the old image.
+ * Refuses to run an older database version on data that a newer version has opened. The installed version is checked as
+ * well as the desired one, unless the member's server is about to be rebuilt from a new image.
  */
 function refuseDowngrade(
   to: string,
@@ -165,7 +170,7 @@ export const recreateMemberAdvice =
 const newestOf = (versions: string[]): string =>
   versions.reduce((best, each) => (isOlderVersion(best, each) ? each : best));
 
-/** Appends each member's major upgrade, if it has one, to the note of its rebuild. */
+/** Appends each member's major upgrade to its pending image, so that the plan shows "debian-13, 10.11 to 11.8". */
 export const withUpgradeNotes = (
   pending: PendingServerChanges,
   upgrades: Record<string, MajorUpgrade>,
@@ -179,7 +184,10 @@ export const withUpgradeNotes = (
   ),
 });
 
-/** Returns the steps that install packages in parallel, one step per distinct major upgrade, which its note names. */
+/**
+ * Returns the steps that install packages on these members. Members with the same major upgrade share one step, whose
+ * note names the upgrade.
+ */
 export const installSteps = (on: string[], upgrades: Record<string, MajorUpgrade>): Step<"install">[] =>
   [...new Set(on.map((name) => describeUpgrade(upgrades[name])))].map((note) => ({
     do: "install",
