@@ -29,7 +29,7 @@ export async function streamStatements(
   if (stdinCommand === undefined)
     throw new Refused(
       `cannot read ${datastore} commands from standard input`,
-      `no command follows ${member}`,
+      `no command was given after the member name ${member}`,
       `pass the command as arguments, for example \`client ${member} ${exampleCommands[datastore] ?? "COMMAND"}\``,
     );
   await withMemberLease(clusters, member, log, async ({ cluster, guests }, guest) => {

@@ -91,7 +91,7 @@ function unknownMemberErrors(argument: string, names: string[], members: string[
 const forgetErrors = (names: string[]): string[] =>
   names.length > 0
     ? [
-        `forget must list only leaving members; it lists ${names.join(", ")}, which the cluster still includes. Add the name to without, or lower members`,
+        `forget must list only members that are being removed; it lists ${names.join(", ")}, which the cluster still includes. Add the name to \`without\`, or reduce the size of the cluster`,
       ]
     : [];
 

@@ -67,9 +67,9 @@ export async function removeGuard(_id: string, { cluster, member }: MemberGuardA
   const known = evidence.get(cluster);
   if (known?.is === "deleted" || (known?.is === "settled" && !known.needed.includes(member))) return;
   throwRefusal(
-    `cannot delete the server and volume of ${member}, because its cluster has not shown that the member holds no ` +
-      "needed data. Run `pulumi up` without --target and --exclude, and with `maintenance` off: it takes the member " +
-      "out of the cluster first. If the stack no longer has the cluster and the data may be deleted, remove this " +
-      "MemberGuard with `pulumi state delete`",
+    `cannot delete the server and volume of ${member}, because the cluster may still need its data. ` +
+      "To remove the member safely, turn `maintenance` off and run `pulumi up` without --target or --exclude. " +
+      "If the cluster is already gone and you do not need the data, remove this MemberGuard with " +
+      "`pulumi state delete`",
   );
 }

@@ -32,10 +32,10 @@ export function countReplacement(state: Outputs): void {
   if (!allowance) return refuseIfProtected(state);
   if (++allowance.used <= replaceableMembers(state, allowance).length) return;
   throwRefusal(
-    `cannot replace a server, port or volume of ${state.owner.cluster} unless its member is in \`replace\`, because only ` +
-      "that checks whether the cluster can spare the member. Run `pulumi up` without --replace, after " +
-      "`pulumi state untaint` if a resource is tainted. To get a new server, add its member to `replace`. If the " +
-      "member is already there, remove it, run `pulumi up`, and add it again",
+    `cannot replace a server, port or volume of ${state.owner.cluster} unless its member is in \`replace\`. ` +
+      "Pulumi's --replace and `pulumi state taint` skip the safety checks, so drop the flag or run " +
+      "`pulumi state untaint`. Then add the member to the `replace` argument. If it is already listed, first " +
+      "take it off the list and run `pulumi up`",
   );
 }
 

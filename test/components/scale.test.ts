@@ -140,7 +140,7 @@ describe("members of a GaleraCluster", () => {
     await doesNotReject(program(() => galera({ forget: ["orders-2"], without: ["orders-2"] })));
     await refuses(
       { forget: ["orders-2"] },
-      /forget must list only leaving members; it lists orders-2, which the cluster still includes\. Add the name to without, or lower members/,
+      /forget must list only members that are being removed; it lists orders-2, which the cluster still includes\. Add the name to `without`, or reduce the size of the cluster/,
     );
   });
 
