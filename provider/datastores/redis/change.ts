@@ -6,8 +6,8 @@ import { describePermissionChange } from "./settings/permissions";
 import type { Status } from "./status";
 
 /**
- * Returns the status that a member would report while new settings or passwords are pending. Membership changes do not
- * affect it, because a member's configuration names no other members.
+ * Predicts a member's status after the user has changed settings or passwords, but before the change is applied. Adding
+ * or removing members has no effect here, because a member's configuration names no other members.
  */
 export function withPendingChange(status: Status, { options, passwords }: ArgumentChange<Options>): Status {
   if (!("configured" in status)) return status;

@@ -19,7 +19,7 @@ import {
   type Slots,
 } from "./slots/slots";
 
-/** The model from which previews predict the status of Redis members. */
+/** The rules that predict the status of Redis members during `pulumi preview`, which cannot connect to them. */
 export const model: StatusModel<Status> = {
   ...defaultModel,
   healthy: (name, members, last) => ({
@@ -36,7 +36,10 @@ export const model: StatusModel<Status> = {
   afterLoss,
 };
 
-/** Completes a failover that was in progress, and makes the clustered members know each other. */
+/**
+ * Makes the predicted statuses consistent with each other. Any failover in progress is treated as finished, and every
+ * member of the cluster knows the node IDs of all the others.
+ */
 function settle(assumed: Statuses, observed: Record<string, Status | undefined>): Record<string, Status> {
   const names = assumed.map(([name]) => name);
   const knows = [...new Set([...clusteredNodeIds(assumed), ...previouslyKnownIds(names, observed)])];
@@ -53,11 +56,9 @@ const clusteredNodeIds = (statuses: Statuses): string[] =>
     .filter(([, view]) => isClustered(view))
     .map(([, { id }]) => id);
 
-/**
- * Returns the node IDs that the members knew at the last observation. Returns none if a member was unreachable or
- * starting: its ID is then a placeholder, and its real ID would count as an unmanaged node.
- */
+/** Returns the node IDs that the members listed in `CLUSTER NODES` when they were last queried. */
 function previouslyKnownIds(names: string[], observed: Record<string, Status | undefined>): string[] {
+  // An unreachable or starting member is given a placeholder ID, so its real ID would look like an unmanaged node.
   if (names.some((name) => observed[name]?.is === "unreachable" || observed[name]?.is === "starting")) return [];
   return names.flatMap((name) =>
     observed[name]?.is === "up" && isClustered(observed[name]) ? observed[name].knows : [],
@@ -65,9 +66,10 @@ function previouslyKnownIds(names: string[], observed: Record<string, Status | u
 }
 
 /**
- * Returns the statuses as they will be once any failover in progress has ended. An observation during a failover can
- * catch one member before it and another after it, so that their slots appear to have no owner. A preview does not need
- * to know which member won, so the first candidate is chosen.
+ * Returns the statuses as they will be once any failover in progress has ended.
+ *
+ * One member may have been queried before a failover and another after it. Their shard then appears to have no primary.
+ * A preview does not need to know the real winner, so the first candidate becomes the primary.
  */
 function afterFailover(assumed: Statuses): Statuses {
   const candidates = membersInFailover(assumed);
@@ -126,8 +128,8 @@ function healthy(name: string, members: string[]): RunningStatus {
 }
 
 /**
- * Returns the statuses of the remaining members after others have lost their data. The lost nodes are marked as failed,
- * and a synced replica replaces each lost primary.
+ * Predicts the statuses of the remaining members after the members in `gone` lose their data. The lost nodes are marked
+ * as failed. A lost primary is replaced by one of its synced replicas, if it has one.
  */
 function afterLoss(others: Record<string, Status>, gone: Record<string, Status>): Record<string, Status> {
   return runningMembers(Object.entries(gone)).reduce((observed, [, lost]) => {

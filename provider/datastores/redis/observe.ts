@@ -59,10 +59,10 @@ import type { OpenSlot, HostStatus, Status, ServerStatus } from "./status";
 import { hasSlot, parseSlots, slotCount } from "./slots/slots";
 import { findStraySlots } from "./slots/strayKeys";
 
-/** Seconds that an observation waits for the members to reconnect and agree on their primaries. */
+/** The maximum seconds to wait for the members to reconnect and agree on their primaries, before reading a status. */
 const settleSeconds = 60;
 
-/** Observes one member's packages, volume, data and server. Changes nothing. */
+/** Reads one member's status from its host: its packages, volume, data and Redis server. Changes nothing. */
 export async function observe(cluster: RedisContext, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
   const server = await (cluster.passive ? observeServer(cluster, guest) : observeSettledServer(cluster, guest));
@@ -91,8 +91,8 @@ export async function observe(cluster: RedisContext, member: Member): Promise<St
 }
 
 /**
- * Returns the status of a member whose server responds. `first` is "yes" during the first AOF rewrite after a full
- * sync.
+ * Returns the status of a member whose server responds. The `first` argument is "yes" while the server runs its first
+ * AOF rewrite after a full sync.
  */
 async function respondingStatus(
   cluster: RedisContext,
@@ -122,7 +122,10 @@ function unresponsiveStatus({ state, why }: ServerObservation, prepared: HostSta
   return { is: "silent", why: message, ...prepared, configured: prepared.configured && isCurrent };
 }
 
-/** Checks that the running server, like its configuration file, accepts exactly the desired client passwords. */
+/**
+ * Checks that the running server accepts exactly the desired client passwords, and returns the result as `secured`. The
+ * check is skipped if the configuration file is already known to be missing or outdated.
+ */
 const checkClientPasswords = (
   { passwords }: RedisContext,
   view: ServerView,
@@ -130,7 +133,10 @@ const checkClientPasswords = (
 ): { secured?: boolean } =>
   secured ? { secured: isDeepStrictEqual([...view.passwords].sort(), passwords.map(sha256).sort()) } : {};
 
-/** Returns a member's server status. A slot counts as migrating in if the member has keys of it but does not own it. */
+/**
+ * Returns the part of a member's status that its running server reports. If the server has keys in a slot that another
+ * node owns, that slot is listed as importing.
+ */
 async function observeServerStatus(
   cluster: RedisContext,
   guest: Guest,
@@ -140,7 +146,10 @@ async function observeServerStatus(
   return toServerStatus(withStraySlots(view, strays), [...cluster.spec.members, ...cluster.leaving]);
 }
 
-/** Marks the stray slots as migrating in. The server has keys of these slots, but may not report them as open. */
+/**
+ * Returns a copy of the server's replies in which the slots in `strays` are listed as importing. The server has keys in
+ * these slots without owning them, and `CLUSTER NODES` may not show that.
+ */
 function withStraySlots(view: ServerView, strays: number[]): ServerView {
   const ownerOf = (slot: number) => view.nodes.find(({ slots }) => hasSlot(parseSlots(slots), slot));
   const open = (self: Node): Node["open"] =>
@@ -155,8 +164,11 @@ function withStraySlots(view: ServerView, strays: number[]): ServerView {
 }
 
 /**
- * Returns a shell script that prints whether the volume at `$root` has data, whether a first AOF rewrite is in
- * progress, and the stored node ID and role.
+ * Returns a shell script that inspects the volume mounted at `$root`. The script prints:
+ *
+ * - `data=yes` if the volume has Redis data;
+ * - `first=yes` if the first AOF rewrite after a full sync is unfinished;
+ * - the node's `id` and `role`, as stored in `nodes.conf`.
  */
 const printDataStateScript = ({ spec }: RedisContext): string => `data=$root/${dataDirectory}
 [ -z "$(ls -A "$data/${dataFile(spec.options)}" 2>/dev/null)" ] || echo data=yes
@@ -164,8 +176,8 @@ ${printFirstRewriteScript("$data")}
 sed -n 's/^\\([0-9a-f]*\\) .*\\bmyself,\\([a-z]*\\).*/id=\\1\\nrole=\\2/p' "$data/${nodesFile}" 2>/dev/null || true`;
 
 /**
- * Returns "yes" if the server's current AOF rewrite is the first one after a full sync. Probes the guest only while a
- * rewrite is in progress.
+ * Returns "yes" if the server is running its first AOF rewrite after a full sync. The check needs a command on the
+ * host, so it is skipped unless `INFO` reports a rewrite in progress.
  */
 export const probeFirstRewrite = async (guest: Guest, info: InfoFields): Promise<string | undefined> =>
   info.aof_rewrite_in_progress === "1"
@@ -189,8 +201,9 @@ async function observeServer(cluster: RedisContext, guest: Guest): Promise<Serve
 }
 
 /**
- * Queries the server once the cluster has agreed on which members have failed, or after `settleSeconds`. The check must
- * pass several times in a row, because a failed node briefly appears connected during each reconnection attempt.
+ * Queries the server repeatedly until the cluster agrees on which nodes have failed, and returns the last result. Waits
+ * at most `settleSeconds`. The result must be stable over several polls, because a failed node briefly appears
+ * connected during each reconnection attempt.
  */
 async function observeSettledServer(cluster: RedisContext, guest: Guest): Promise<ServerObservation> {
   let last: ServerObservation = { state: "", why: "" };
@@ -207,7 +220,10 @@ async function observeSettledServer(cluster: RedisContext, guest: Guest): Promis
   return last;
 }
 
-/** Returns true if the server's view of the cluster has settled, or else the reason why it has not. */
+/**
+ * Returns true if the server reports a stable cluster, with no reconnection or failover pending. Otherwise returns the
+ * reason to keep waiting.
+ */
 function checkSettled({ info, nodes, cluster }: ServerView): true | string {
   if (info.loading === "1") return "the server is loading its data";
   // There is nothing to wait for if the server is not in a cluster, or if some slots are not assigned yet.
@@ -261,7 +277,7 @@ function toServerStatus(
   };
 }
 
-/** Returns the slots that are migrating to or from a server, each with the member at the other end. */
+/** Returns the slots that are migrating to or from a server. Each entry names the other member in that migration. */
 const openSlotsWithPeers = (nodes: Node[], members: MemberAddress[]): OpenSlot[] =>
   findSelfNode(nodes).open.map(({ slot, peer, way }) => {
     const address = nodes.find((node) => node.id === peer)?.address;
@@ -270,8 +286,11 @@ const openSlotsWithPeers = (nodes: Node[], members: MemberAddress[]): OpenSlot[]
   });
 
 /**
- * Observes a member's packages, configuration and certificates. This lets the plan repair packages that an interrupted
- * run left half installed or that came with the image, a wrong version, and outdated options.
+ * Reads the state of a member's packages, configuration and certificates. The plan uses the result to repair:
+ *
+ * - packages that an interrupted run left half installed;
+ * - packages that came with the image, or that have the wrong version;
+ * - outdated settings.
  */
 async function observeSoftware(
   guest: Guest,

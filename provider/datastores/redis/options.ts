@@ -2,8 +2,11 @@ import { z } from "zod";
 import { majorVersionSchema, mustBe, packageSourceSchema, restartTrigger, upgradeTrigger } from "../options";
 
 /**
- * Returns the canonical name of a setting that has aliases. Redis renamed `slave` and `ziplist`, and Valkey renamed
- * `master`, but both still accept the old names (Redis 7.0 and 8.0, Valkey 8.1: `config.c`).
+ * Returns the canonical name of a setting, so that its aliases compare equal. For example, `slave-priority` becomes
+ * `replica-priority`.
+ *
+ * Redis replaced the words `slave` and `ziplist` in setting names, and Valkey replaced `master`. Both servers still
+ * accept the old names (Redis 7.0 and 8.0, Valkey 8.1: `config.c`).
  */
 export function canonicalSettingName(name: string): string {
   const normalized = name
@@ -21,8 +24,8 @@ export function canonicalSettingName(name: string): string {
 }
 
 /**
- * The settings that this package or another argument controls. Overriding one would break the cluster, risk its data or
- * expose its secrets.
+ * The redis.conf settings that users may not put in `configuration`. This package sets them itself, or derives them
+ * from another argument. Overriding one would break the cluster, risk its data or expose its secrets.
  */
 const reservedSettings = [
   "port",
@@ -67,7 +70,7 @@ const reservedSettings = [
   "enable-module-command",
 ];
 
-/** Returns whether a setting is reserved. A list entry that ends with a dash is a prefix. */
+/** Returns whether `reservedSettings` contains a setting. An entry that ends with a dash matches as a prefix. */
 const isReserved = (key: string): boolean =>
   reservedSettings.some((name) =>
     name.endsWith("-") ? canonicalSettingName(key).startsWith(name) : canonicalSettingName(key) === name,

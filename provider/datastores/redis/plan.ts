@@ -72,7 +72,7 @@ export type Action =
 interface PlanContext extends BasePlanContext<Status> {
   /** The desired members whose hosts are reachable. */
   guests: StatusesOf<Status & HostStatus>;
-  /** The members that must leave and may still be serving. */
+  /** The members that are being removed and are still running, or would start again. */
   gone: string[];
   /** The slots that each primary owns. */
   owned: ReadonlyMap<string, Slots>;
@@ -81,9 +81,11 @@ interface PlanContext extends BasePlanContext<Status> {
 }
 
 /**
- * Returns the steps from the observed state to the desired cluster, in which every shard has an equal share of the
- * slots. Unfinished moves are completed first, new members join before slots move, and a member leaves only when it
- * owns no slots. This function is pure.
+ * Returns the steps that turn the observed cluster into the desired one, in which every shard has an equal share of the
+ * slots. This function is pure.
+ *
+ * Interrupted slot migrations are completed first. New members join before the slots are rebalanced. A member is
+ * removed only when it owns no slots.
  */
 export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
   const membership = membershipOf(desired, observed, model.afterServerReplaced);
@@ -122,8 +124,11 @@ const planStop = (members: string[], counted: Statuses, observed: Record<string,
   });
 
 /**
- * Returns whether the member is healthy, knows exactly as many nodes as there are members, and has no move or sync in
- * progress.
+ * Returns whether a member is a healthy and idle part of the cluster. All of these must hold:
+ *
+ * - It reports `cluster_state:ok` and no failed node.
+ * - It knows exactly one node per member.
+ * - It has no slot migration or replica sync in progress.
  */
 const isStableMember = (status: Status, members: string[]): boolean =>
   status.is === "up" &&
@@ -142,7 +147,7 @@ function replicasFirst(waiting: string[], observed: Record<string, Status>): str
   return [waiting.filter((name) => !isPrimary(name)), waiting.filter(isPrimary)];
 }
 
-/** Adds slot ownership, the reachable members and the leaving members to the common planning context. */
+/** Extends the common planning context with slot ownership, the reachable members and the members to remove. */
 function withSlotOwnership(context: BasePlanContext<Status>): PlanContext {
   const { desired, staying, counted } = context;
   const owned = slotsByPrimary(counted);
@@ -156,14 +161,14 @@ function withSlotOwnership(context: BasePlanContext<Status>): PlanContext {
 }
 
 /**
- * Returns whether the member is running or would start again. A member that is marked as having left may still be
- * running, if its `leave` step was interrupted.
+ * Returns whether the member's server is running or would start again. A member whose volume marks it as removed can
+ * still be running, if its `leave` step was interrupted.
  */
 const mayServe = (status: Status): boolean => isReturningWithData(status) || status.is === "up";
 
 /**
- * Plans the pending resizes and rebuilds of members that are down, and the packages, volumes, files and users of all
- * members.
+ * Plans the steps that prepare the members' hosts: packages, volumes, configuration files and the clients' ACL user.
+ * Also plans the pending resizes and rebuilds of members that are down.
  */
 function prepareGuests(context: PlanContext): Step<Action>[] {
   const { guests, counted } = context;
@@ -175,8 +180,9 @@ function prepareGuests(context: PlanContext): Step<Action>[] {
 }
 
 /**
- * Plans the start of the members that have data. Slot ownership is known only after they are up. Their addresses have
- * not changed, so they reconnect by themselves.
+ * Plans the steps that bring members back into service. Members with data are started, and unresponsive members with an
+ * outdated configuration are restarted. No join is needed, because the members keep their addresses and reconnect by
+ * themselves. Other changes are only announced, because slot ownership is unknown until the members are up.
  */
 function planReturnToService(context: PlanContext, returning: string[]): Step<Action>[] {
   const unconfigured = namesWhere(context.staying, (status) => status.is === "silent" && !status.configured);
@@ -189,8 +195,8 @@ function planReturnToService(context: PlanContext, returning: string[]): Step<Ac
 }
 
 /**
- * Plans the start of the given members. In a cluster that was stopped, the primaries start first, because the replicas
- * stopped earlier and lack the last writes.
+ * Plans the `start` steps of the given members. If the whole cluster was stopped, the primaries start first. The
+ * replicas were stopped earlier, so they lack the last writes.
  */
 function startReturning(names: string[], observed: Record<string, Status>): Step<"start">[] {
   const isReplica = (name: string) => (observed[name] as Partial<HostStatus>).held === "replica";
@@ -200,9 +206,10 @@ function startReturning(names: string[], observed: Record<string, Status>): Step
 }
 
 /**
- * Returns the step that follows the start of the members with data. If all members were verified before and none is
- * leaving, it only verifies them. Otherwise the step names no members, because they depend on how far the interrupted
- * run got.
+ * Returns the `verify` or `bootstrap` step that follows the start of the members that have data.
+ *
+ * The step lists its members only if every member has passed `verify` before and none is being removed. Otherwise an
+ * earlier run was interrupted or the membership is changing, and the list is not known yet.
  */
 function stepAfterReturn({ staying, gone, begun }: PlanContext): Step<"verify" | "bootstrap"> {
   const hadData = (status: Status) => "hasHadData" in status && status.hasHadData;
@@ -215,8 +222,8 @@ function stepAfterReturn({ staying, gone, begun }: PlanContext): Step<"verify" |
 }
 
 /**
- * Announces the pending moves, restarts, resizes, rebuilds and removals. They happen once all members are serving, and
- * their order is known only then.
+ * Returns placeholder steps that show the pending slot migrations, restarts, resizes, rebuilds and removals in a
+ * preview. These steps name no members, because their order is known only once all members are serving.
  */
 function announcePendingChanges({ staying, gone, pending, owned }: PlanContext): Step<Action>[] {
   const isAny = (predicate: (status: Status, name: string) => boolean) => namesWhere(staying, predicate).length > 0;
@@ -230,8 +237,8 @@ function announcePendingChanges({ staying, gone, pending, owned }: PlanContext):
 }
 
 /**
- * Plans the completion of unfinished moves. They come first, because some clients get CLUSTERDOWN for a half-moved
- * slot.
+ * Plans the steps that complete interrupted slot migrations. These steps run before other cluster changes, because some
+ * clients get CLUSTERDOWN for a half-migrated slot.
  */
 const finishMoves = ({ begun, counted }: PlanContext): Step<"move">[] =>
   begun
@@ -240,7 +247,7 @@ const finishMoves = ({ begun, counted }: PlanContext): Step<"move">[] =>
         .map(moveStep)
     : [];
 
-/** Plans the start of members that are down without data. Members that once had data are cleaned first. */
+/** Plans the start of members that are down without data. A member that lost its data is first reset to a new node. */
 function startEmptyMembers({ staying }: PlanContext): Step<"clean" | "start">[] {
   const used = namesWhere(staying, (status) => status.is === "down" && status.hasHadData);
   const down = namesWhere(staying, ({ is }) => is === "down");
@@ -267,8 +274,8 @@ function joinMembers(context: PlanContext, shards: Shard[]): Step<"join">[] {
 }
 
 /**
- * Returns whether a member needs no join: it is in the cluster and replicates its shard's primary, or another step will
- * make it so.
+ * Returns whether a member can skip the `join` step. That is the case if it is already in the cluster with the right
+ * role, or if another step will add it.
  */
 function needsNoJoin(
   { observed, begun, upgrades, pending }: PlanContext,
@@ -285,7 +292,10 @@ function needsNoJoin(
   return name === instead || isReplicaOf(status, observed[instead]);
 }
 
-/** Returns whether every clustered member knows this node. Some may have forgotten it during an interrupted `leave`. */
+/**
+ * Returns whether every member of the cluster knows this node. After an interrupted removal, some members may already
+ * have run `CLUSTER FORGET` for it.
+ */
 const isKnownToAll = ({ id }: RunningStatus, observed: Record<string, Status>): boolean =>
   runningMembers(Object.entries(observed)).every(([, other]) => !isClustered(other) || other.knows.includes(id));
 
@@ -330,7 +340,10 @@ function changeCluster(context: PlanContext, shards: Shard[]): Step<Action>[] {
   return [...sequentialSteps<Action>("promote", successors), ...changes, ...sequentialSteps<Action>("leave", leavers)];
 }
 
-/** Redirects a move to the members that will be the primaries of its two shards after the restarts. */
+/**
+ * Rewrites a slot migration so that its source and target are the members that will be primaries after the rolling
+ * restart.
+ */
 function betweenFinalPrimaries({ from, to, slots }: Move<string>, shards: Shard[], queues: Step[][][]): Move<string> {
   const primaryOf = (name: string): string => {
     const index = shards.findIndex(({ head, instead }) => name === head || name === instead);
@@ -349,8 +362,11 @@ const moveStep = ({ from, to, slots }: Move<string>): Step<"move"> => ({
 });
 
 /**
- * Returns whether a `verify` step is needed to clean up a stale volume marker, an unmanaged node or a slot that is
- * still marked as migrating.
+ * Returns whether a `verify` step is needed even if nothing else changes. That step cleans up:
+ *
+ * - an outdated marker file on a member's volume;
+ * - a node in `CLUSTER NODES` that belongs to no member;
+ * - a slot that is still marked as migrating.
  */
 const needsCleanup = ({ guests, counted }: PlanContext): boolean =>
   guests.some(([, { hasHadData, left, held }]) => !hasHadData || left || held !== undefined) ||
@@ -358,9 +374,10 @@ const needsCleanup = ({ guests, counted }: PlanContext): boolean =>
   runningMembers(counted).some(([, { open }]) => open.length > 0);
 
 /**
- * Returns the number of members that may be unavailable at once, and the reason. If every shard has a replica, the
- * limit is one member per shard, because no primary has to stop. Otherwise the primaries must keep their majority even
- * if one more fails.
+ * Returns how many members may be unavailable at once, and the reason for that limit.
+ *
+ * If every shard has a replica, no primary has to stop, so the limit is one member per shard. Otherwise primaries have
+ * to stop, and the limit keeps a majority of them running even if one more fails.
  */
 export function disruptionLimit(members: string[]): { most: number; because: string } {
   const shards = [...new Set(members.map(shardOf))];

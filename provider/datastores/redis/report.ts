@@ -45,14 +45,15 @@ function roleOf({ of, slots }: Node): string {
 }
 
 /**
- * Returns the bytes that a replica has received but not yet applied. A replica cannot measure what it has not received.
+ * Returns a replica's lag, as the bytes that it has received but not yet applied. Bytes that the primary has not
+ * delivered yet are not included, because the replica cannot measure them.
  */
 function lagOf(info: InfoFields): MemberReport["lag"] {
   const behind = Number(info.slave_read_repl_offset ?? 0) - Number(info.slave_repl_offset ?? 0);
   return { words: `${behind} bytes`, measures: { behind } };
 }
 
-/** The number of full syncs in a day at which a disconnected replica is reported as stuck in a resync loop. */
+/** A replica that is still not in sync after this many full syncs in a day is reported as stuck in a resync loop. */
 const resyncLoopThreshold = 3;
 
 /**
@@ -66,11 +67,11 @@ const countRecentFullSyncs = async (guest: Guest, server: string): Promise<numbe
     ),
   );
 
-/** The possible problems of a member that responds. */
+/** The facts about a responding member from which the `status` command picks the problem to show. */
 interface Findings {
   /** The reason why a replica is not in sync yet. */
   link?: string;
-  /** The slots for which the member knows no owner, because their move to it was interrupted. */
+  /** The slots that this member is importing and for which it knows no owner, because the migration was interrupted. */
   lost: string;
   /** The number of recent full syncs. Zero if the replica is in sync. */
   syncs: number;

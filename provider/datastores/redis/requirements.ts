@@ -6,9 +6,10 @@ import type { Options } from "./options";
 const overheadMib = 128;
 
 /**
- * Returns the minimum and the recommended memory. During an AOF rewrite or a snapshot, copy-on-write duplicates every
- * modified page, in the worst case all of them (Redis: Administration, "up to 2 times the memory normally used").
- * Without that headroom the kernel kills the server.
+ * Returns the minimum and the recommended memory of a member's host. The recommendation is twice `maxMemory`.
+ *
+ * During an AOF rewrite or a snapshot, copy-on-write duplicates every modified page, which can double the memory in use
+ * (Redis: Administration, "up to 2 times the memory normally used"). Without that headroom the kernel kills the server.
  */
 function memoryRequirement({ maxMemory }: Pick<Options, "maxMemory">): MachineRequirements["memory"] {
   if (maxMemory === undefined) return { mib: overheadMib, by: "connections and replication buffers" };
@@ -24,8 +25,8 @@ function memoryRequirement({ maxMemory }: Pick<Options, "maxMemory">): MachineRe
 }
 
 /**
- * Returns a warning if the host has too little memory for `maxMemory`. `total` is in bytes. The setting is still
- * applied.
+ * Returns a warning if the host has too little memory for `maxMemory`. The warning does not prevent the setting from
+ * being applied. `total` is the host's memory in bytes.
  */
 export function lowMemoryWarning(options: Pick<Options, "maxMemory">, total: string | undefined): string | undefined {
   const { room } = memoryRequirement(options);

@@ -8,14 +8,16 @@ type RestartAction =
   "install" | "mount" | "configure" | "start" | "join" | "restart" | "resize" | "rebuild" | "promote";
 
 interface RestartContext extends Pick<PlanContext<Status>, "counted" | "upgrades" | "pending"> {
-  /** The members that must leave and may still be serving. */
+  /** The members that are being removed and are still running, or would start again. */
   gone: string[];
 }
 
 /**
- * Plans the rolling restart of the shard's members that have a pending setting, flavor or image. The replicas restart
- * first, then one of them is promoted, and then the old primary restarts. If no replica stays, a leaving one is
- * promoted temporarily. A primary without slots needs no promotion, and Redis would allow none.
+ * Plans the rolling restart of one shard, for the members that need a new setting, flavor or image. The replicas
+ * restart first. Then one replica is promoted, and the old primary restarts.
+ *
+ * If all replicas are being removed, one of them is promoted only for the duration of that restart. A primary without
+ * slots restarts without a promotion, which Redis would not allow.
  */
 export function planShardRestarts(
   context: RestartContext,
@@ -55,8 +57,9 @@ export function planShardRestarts(
 }
 
 /**
- * Sorts promotion candidates, best first. The primary waits for the candidate to catch up, so lag loses no writes. But
- * a disconnected replica would never catch up, and a replica with unsaved data would delay the promotion.
+ * Sorts replicas by how soon they can be promoted, best first. Connected replicas with all data on disk come first.
+ * Replicas that are still saving come next, and disconnected ones last. Replication lag is ignored, because the primary
+ * waits for the replica to catch up during a manual failover.
  */
 function sortByReadiness(names: string[], statuses: Statuses): string[] {
   const views = new Map(statuses);

@@ -30,7 +30,10 @@ interface Membership extends BaseMembership<Status> {
 
 type Rule = BaseRule<Membership>;
 
-/** Returns the first refusal that blocks planning, if any. The rules are in the order in which a user must fix them. */
+/**
+ * Checks that the cluster is safe to change, and returns the first refusal, if any. The checks run in the order in
+ * which a user must fix the problems.
+ */
 export function checkSafety(membership: Membership): Refused | undefined {
   const rules: Rule[] = [
     () => checkAllMembersObserved(membership, describeMembers),
@@ -45,8 +48,8 @@ export function checkSafety(membership: Membership): Refused | undefined {
 }
 
 /**
- * Refuses if a slot owner is unknown to another clustered member, because there may be two separate clusters. CLUSTER
- * MEET would merge them and keep one owner per slot, which loses the other owner's keys.
+ * Refuses if the members may form two separate clusters. The sign is a slot owner that some member does not know.
+ * `CLUSTER MEET` would merge the clusters and keep one owner per slot, so the other owner's keys would be lost.
  */
 const membersFormOneCluster: Rule = ({ counted }) => {
   const inCluster = runningMembers(counted).filter(([, view]) => isClustered(view) || view.slots !== "");
@@ -75,8 +78,10 @@ const noFailoverIsInProgress: Rule = ({ counted }) => {
 };
 
 /**
- * Refuses if the cluster contains a healthy node that is not a member, because it may belong to someone else. A failed
- * unmanaged node is allowed: it is a member's previous identity or a forgotten member, and `verify` removes it.
+ * Refuses if `CLUSTER NODES` lists a healthy node that is not a member, because that node may belong to someone else.
+ *
+ * A failed node that is not a member is allowed, and the `verify` step removes it. Such a node is either the old ID of
+ * a member, or a member that the user listed in the `forget` argument.
  */
 const noUnmanagedNodeIsRunning: Rule = ({ counted, forgotten }) => {
   const known = new Set(counted.map(([, status]) => ("id" in status ? status.id : undefined)));
@@ -95,8 +100,8 @@ const noUnmanagedNodeIsRunning: Rule = ({ counted, forgotten }) => {
 };
 
 /**
- * Refuses if slots that may have had keys have no owner. Such slots belonged to a lost member, and only the user may
- * decide to give up their keys. The unassigned slots of a new cluster are allowed.
+ * Refuses if some slots have no owner because a member was lost. Only the user may decide to give up the keys in those
+ * slots. Unassigned slots are allowed in a new cluster, which never had keys.
  */
 const everySlotHasItsData: Rule = ({ counted, forgotten }) => {
   const unserved = complementSlots(unionSlots(...slotsByPrimary(counted).values()));
@@ -111,8 +116,9 @@ const everySlotHasItsData: Rule = ({ counted, forgotten }) => {
 };
 
 /**
- * Describes the commands with which a user can continue without a lost member, because no plan gives up keys. If a
- * replica survives, suggests promoting it rather than abandoning the keys.
+ * Returns the part of a refusal that tells the user how to continue without a lost primary. If a replica survives, the
+ * text suggests promoting it. Otherwise it gives the commands that reassign the slots and abandon their keys, which
+ * this package never does by itself.
  */
 function describeManualRecovery(statuses: Statuses, unserved: Slots): string {
   const views = runningMembers(statuses);
@@ -140,8 +146,9 @@ const cliCommand = (member: string, command: string): string =>
   `\`npx pulumi-openstack-datastores client ${member} ${command}\``;
 
 /**
- * Refuses to replace a server while another member is unhealthy, or if its shard has no other member. A failover needs
- * a replica and the votes of a majority of the primaries that own slots.
+ * Refuses to replace a member's OpenStack server if the cluster could not fail over. A failover needs a replica, and
+ * the votes of a majority of the primaries that own slots. All other members must therefore be healthy, and the member
+ * must not be alone in its shard.
  */
 const failoverStaysPossible: Rule = ({ counted, replaced }) => {
   if (replaced.length === 0) return undefined;
@@ -158,9 +165,11 @@ const failoverStaysPossible: Rule = ({ counted, replaced }) => {
 };
 
 /**
- * Refuses to replace the server of a primary that has a running replica, or of a member whose shard peers have unsaved
- * data. Pulumi deletes the server before any step runs. The shard's clients would wait until the primary is detected as
- * failed, and a crash of a peer would lose data that only the deleted server had on disk.
+ * Checks that the members' OpenStack servers can be replaced safely. Pulumi deletes such a server before any step runs.
+ * Returns a refusal in two cases:
+ *
+ * - The member is a primary with a running replica. Clients would wait until the cluster detects the failure.
+ * - Another member of its shard has data that are not on disk yet. A crash of that member would lose those data.
  */
 export function checkReplaceable(replaced: string[], observed: Record<string, Status>): Refused | undefined {
   const statuses = Object.entries(observed);
@@ -194,7 +203,7 @@ function describeSwitchover(primary: string, peers: Statuses): string {
   return `remove \`replace\` and change \`restartTrigger\`, which promotes a replica in each shard, then replace ${primary}. If ${candidates} must be replaced too, do that first. If the primary's server is broken, run \`openstack server stop ${primary}\`, wait for the failover, and run \`pulumi refresh\``;
 }
 
-/** Refuses if another member of a replaced member's shard has data that are not on disk yet. */
+/** Refuses to replace a member's server while another member of the same shard has data that are not on disk yet. */
 function refuseIfPeersAreUnsaved(replaced: string[], peers: (name: string) => Statuses): Refused | undefined {
   const unsaved = replaced.flatMap((name) =>
     statusesWhere(peers(name), (status) => status.is === "up" && status.unsaved === true),

@@ -10,12 +10,12 @@ import {
 } from "./status";
 import { countSlots, hasSlot, unionSlots, subtractSlots, type Move, type Slots } from "./slots/slots";
 
-/** A desired shard. */
+/** A shard of the desired cluster: its members, and which of them should be the primary. */
 export interface Shard {
   members: string[];
   /** The member that should be the shard's primary. */
   head: string;
-  /** The shard's current primary, if that member is leaving. */
+  /** The shard's current primary. Set only if that member is being removed, so that `head` must take over from it. */
   instead?: string;
 }
 
@@ -42,8 +42,8 @@ const runningAmong = (members: string[], statuses: Statuses): [name: string, vie
   runningMembers(statuses).filter(([name]) => members.includes(name));
 
 /**
- * Returns the member that is already a primary in the cluster. In a shard without slots, that is the first one that
- * joined.
+ * Returns the first of these members that is already a primary in the cluster. In a new shard without slots, that is
+ * the member that joined first.
  */
 const existingPrimary = (members: string[], statuses: Statuses): string | undefined =>
   runningAmong(members, statuses).find(([, view]) => view.role === "primary" && isClustered(view))?.[0];
@@ -72,7 +72,10 @@ export function ownershipAfterMoves(owned: ReadonlyMap<string, Slots>, moves: Mo
   return result;
 }
 
-/** Returns the slots of each primary after every leaving primary has been replaced by a member that stays. */
+/**
+ * Returns the slots of each primary after the planned failovers. In those failovers, each primary that is being removed
+ * hands its slots to a remaining member of its shard.
+ */
 export function ownershipAfterPromotions(owned: ReadonlyMap<string, Slots>, shards: Shard[]): Map<string, Slots> {
   const result = new Map(owned);
   for (const { head, instead } of shards) {
@@ -84,8 +87,9 @@ export function ownershipAfterPromotions(owned: ReadonlyMap<string, Slots>, shar
 }
 
 /**
- * Returns the moves that would complete the open slots. Each goes from the slot's current owner to the current primary
- * of the target shard, because a failover may have changed either since the move began.
+ * Returns the slot migrations that were interrupted and must be completed. Each one goes from the slot's current owner
+ * to the current primary of the target shard. These may not be the original source and target, because a failover may
+ * have happened since.
  */
 export function unfinishedMoves(statuses: Statuses): Move<string>[] {
   const owned = [...slotsByPrimary(statuses)];
@@ -102,7 +106,8 @@ export function unfinishedMoves(statuses: Statuses): Move<string>[] {
 }
 
 /**
- * Returns the primary of a member's shard. After a failover that is another member, which has the keys that were moved.
+ * Returns the current primary of a member's shard. If the member has failed over during a slot migration, the new
+ * primary has the keys that were already migrated.
  */
 function primaryOf(member: string | undefined, statuses: Statuses): string | undefined {
   if (member === undefined) return undefined;

@@ -9,21 +9,23 @@ import {
 import { parseSlots, type Slots } from "./slots/slots";
 
 /**
- * The status of a member's host. `configured` covers all of its files, except the line that defines the client user.
+ * The state of a member's host: its packages, volume and configuration files. `configured` ignores the ACL line of the
+ * clients' user, which `secured` covers.
  */
 export interface HostStatus extends BaseHostStatus {
   /**
-   * Whether the client user is as desired, in the file and in the running server. Undefined if there is no file yet.
+   * Whether the clients' ACL user has the desired passwords and permissions, both in the configuration file and in the
+   * running server. Undefined if there is no file yet.
    */
   secured?: boolean;
-  /** The member's role when a run stopped the cluster, according to its own `nodes.conf`. */
+  /** Set while the cluster is deliberately stopped: the role that this member had, according to its `nodes.conf`. */
   held?: "primary" | "replica";
 }
 
 /** A slot that is migrating between two members, because a move is in progress or was interrupted. */
 export interface OpenSlot {
   slot: number;
-  /** The member at the other end of the migration. Undefined if that node is no longer a member. */
+  /** The name of the other member in the migration. Undefined if that node is no longer a member. */
   peer?: string;
   way: "out" | "in";
 }
@@ -40,7 +42,8 @@ export interface ServerStatus {
   /** Whether this replica has finished its sync and is connected to its primary. */
   linked: boolean;
   /**
-   * Set while the data are only in memory. After a crash the server would load its data from before the last full sync.
+   * Set after a full sync, until the received data are on disk. A crash during that time would make the server load the
+   * data that it had before the sync.
    */
   unsaved?: true;
   /** The slots that the server owns, in Redis's notation: `0-5460 5500`. */
@@ -61,8 +64,10 @@ export interface ServerStatus {
 }
 
 /**
- * The observed status of a member. An `estranged` member still runs with the credentials of an aborted cluster
- * creation. It counts as down and is restarted.
+ * The observed status of a Redis member.
+ *
+ * The `estranged` flag marks a server that still uses the credentials of an earlier, aborted attempt to create the
+ * cluster. Such a member counts as down, and is restarted.
  */
 export type Status =
   | UnknownStatus
@@ -74,15 +79,16 @@ export type Status =
 export type RunningStatus = Extract<Status, { is: "up" }>;
 export type Statuses = StatusesOf<Status>;
 
-/**
- * Returns a member's shard number. Members are named `CLUSTER-SHARD-NUMBER`, and keep their shard whatever their role.
- */
+/** Returns a member's shard number, taken from its name (`CLUSTER-SHARD-NUMBER`). A member never changes shard. */
 export const shardOf = (name: string): number => Number(/-(\d+)-\d+$/.exec(name)![1]);
 
 /** Returns whether the member is in a cluster, which means that it knows at least one other node. */
 export const isClustered = (status: Status): boolean => status.is === "up" && status.knows.length > 1;
 export const isUpOrStarting = ({ is }: Status): boolean => is === "up" || is === "starting";
-/** Returns whether the member has data to serve again: it is either down with data or still loading them. */
+/**
+ * Returns whether the member is expected to serve its existing data again. It is either down with data on its volume,
+ * or still starting. A member that was removed from the cluster does not count.
+ */
 export const isReturningWithData = (status: Status): boolean =>
   (status.is === "starting" || (status.is === "down" && status.data)) && !status.left;
 /** Returns whether the member's slots and primary are still unknown, because it does not respond yet. */
@@ -93,8 +99,8 @@ export const runningMembers = (statuses: Statuses): [name: string, view: Running
   statuses.filter((each): each is [string, RunningStatus] => each[1].is === "up");
 
 /**
- * Returns the members that were observed in the middle of a failover. Each is a replica that another replica follows,
- * in a shard that appears to have no primary.
+ * Returns the members that were observed in the middle of a failover. Such a member reports itself as a replica, yet
+ * another replica names it as its primary, and no member of the shard reports itself as the primary.
  */
 export const membersInFailover = (statuses: Statuses): string[] => {
   const replicas = runningMembers(statuses).filter(

@@ -50,7 +50,7 @@ async function refuseIfNotEmpty(
   }
 }
 
-/** Gives each primary its own config epoch before they meet, because epochs must be unique. */
+/** Gives each initial primary a distinct config epoch, as Redis requires. This must happen before `CLUSTER MEET`. */
 async function assignEpochs(
   { authority }: RedisContext,
   primaries: InitialPrimary[],

@@ -8,11 +8,11 @@ import { hasFailed, isSelf, findSelfNode } from "../cluster/nodes";
 import { findStraySlots } from "../slots/strayKeys";
 
 /**
- * Clears the open slots and failed nodes that interrupted runs left behind, and waits until the members agree. A slot
- * with keys that have already moved stays open, and the next plan moves the rest.
+ * Cleans up after interrupted runs, then waits until the members agree on the cluster state.
  *
- * Nothing is cleared while a member does not respond, because its node ID and the keys that it received are unknown.
- * The source would then report those keys as missing instead of redirecting clients to them.
+ * - Slots that are still marked as migrating are set to stable. A slot is skipped if some of its keys have already
+ *   migrated; the next plan migrates the rest.
+ * - Failed nodes that are not members are removed with `CLUSTER FORGET`.
  */
 export async function cleanUpClusterState(cluster: RedisContext, logGuest: Guest): Promise<void> {
   await waitForEarlierMove(cluster);
@@ -24,6 +24,8 @@ export async function cleanUpClusterState(cluster: RedisContext, logGuest: Guest
     ),
   );
   const strays = straysByMember.flat();
+  // Clean up only if every member responds. An unresponsive member's node ID is unknown, and it may have received keys.
+  // If their slot were set to stable, the source would report those keys as missing instead of redirecting clients.
   if (views.size === members.length) {
     await closeOpenSlots(cluster, views, strays);
     await forgetFailedNodes(cluster, views);
@@ -31,7 +33,10 @@ export async function cleanUpClusterState(cluster: RedisContext, logGuest: Guest
   await waitForAgreement(cluster, members, logGuest, strays.length > 0 ? "in" : "exactly");
 }
 
-/** Marks the open slots as stable, except for `strays`, which have keys that were already moved. */
+/**
+ * Runs `CLUSTER SETSLOT STABLE` for every slot that is marked as migrating or importing. The slots in `strays` are
+ * skipped, because some of their keys have already migrated.
+ */
 async function closeOpenSlots(cluster: RedisContext, views: ServerViews, strays: number[]): Promise<void> {
   for (const [name, { nodes }] of views) {
     const { open, of } = findSelfNode(nodes);
@@ -46,7 +51,7 @@ async function closeOpenSlots(cluster: RedisContext, views: ServerViews, strays:
   }
 }
 
-/** Makes all members forget the failed nodes that own no slots and are not members. */
+/** Runs `CLUSTER FORGET` for each failed node that owns no slots and is not a member. */
 async function forgetFailedNodes(cluster: RedisContext, views: ServerViews): Promise<void> {
   const ids = [...views.values()].map(({ id }) => id);
   const failedNodes = [...views.values()]
@@ -56,8 +61,8 @@ async function forgetFailedNodes(cluster: RedisContext, views: ServerViews): Pro
 }
 
 /**
- * Makes all other members forget a node. They do so in parallel, because a member that still knew the node would gossip
- * it back.
+ * Runs `CLUSTER FORGET` for a node on every other member that knows it. The commands run in parallel, because a member
+ * that still knew the node would reintroduce it through gossip.
  */
 export async function forgetNode(cluster: RedisContext, views: ServerViews, id: string): Promise<void> {
   const membersThatKnowNode = [...views].filter(([, { nodes }]) =>

@@ -13,9 +13,10 @@ import { clean, start } from "./start";
 import { verify } from "./verify";
 
 /**
- * Moves slots and saves the target's data to disk. With `snapshots`, the source then takes a snapshot too. If it
- * restarted from an older one, it would regain keys that clients have since deleted, and the next plan would restore
- * them.
+ * Migrates slots to another member, and waits until that member has saved the keys to disk.
+ *
+ * In the `snapshots` persistence mode, the source then takes a snapshot too. Its older snapshot still contains the
+ * migrated keys. After a restart from that snapshot, the next plan would bring back keys that clients have deleted.
  */
 const move: ActionHandler = async (cluster, member, step) => {
   await moveSlots(cluster, member, step);
@@ -24,7 +25,7 @@ const move: ActionHandler = async (cluster, member, step) => {
     await saveToDisk(cluster, [member.name], await cluster.guest(member.name));
 };
 
-/** The handler of each action in a plan. */
+/** The function that performs each kind of plan step on a member, by action name. */
 export const handlers: Record<Action, ActionHandler> = {
   install,
   mount: mountDataVolume,

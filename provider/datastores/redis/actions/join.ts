@@ -44,7 +44,10 @@ export const join: ActionHandler = async (cluster, member, step) => {
   await waitUntilSynced(cluster, guest, primary.id);
 };
 
-/** Introduces a member and the cluster to each other. Returns the views of all clustered members once they agree. */
+/**
+ * Adds a member to the cluster with `CLUSTER MEET`, and waits until all nodes agree. Returns what each server in the
+ * cluster reports.
+ */
 async function meetCluster(cluster: RedisContext, member: Member, guest: Guest): Promise<ServerViews> {
   const views = await queryServers(cluster, allMemberNames(cluster));
   const memberView = requireView(views, member.name);
@@ -83,9 +86,11 @@ function primaryToReplicate(name: string, views: ServerViews): Node | undefined 
 }
 
 /**
- * Restarts a former primary with an empty data directory. This is needed if it hung during a move and a replica took
- * over. Redis does not let a primary with keys become a replica. If the server has dropped its keys, as 7.0 does, it
- * may become one, but it receives only the writes since the failover and lacks all other keys.
+ * Restarts a former primary with an empty data directory, so that it can become a replica through a full sync. This is
+ * needed when a primary hung during a slot migration and its replica took over.
+ *
+ * Redis does not let a primary that has keys become a replica. Redis 7.0 drops the keys itself, but that is not safe
+ * either: the server would then receive only the writes made since the failover.
  */
 async function restartWithoutData(cluster: RedisContext, member: Member, step: Step<Action>): Promise<void> {
   const guest = await cluster.guest(member.name);

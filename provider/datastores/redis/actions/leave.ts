@@ -6,8 +6,8 @@ import { stopSafely } from "../failover/stopAndPromote";
 import { forgetNode } from "./cleanup";
 
 /**
- * Removes a member from the cluster permanently. The member stops, and all others forget it within the minute for which
- * `CLUSTER FORGET` ignores gossip about it.
+ * Removes a member from the cluster permanently. Its server is stopped, and then the other members run `CLUSTER FORGET`
+ * for it. They must all do so within one minute, or gossip would reintroduce the node.
  */
 export const leave: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);

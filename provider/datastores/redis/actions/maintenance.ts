@@ -39,8 +39,8 @@ export const restart: ActionHandler = async (cluster, member, step) => {
 };
 
 /**
- * Starts a server after a brief stop, and waits until its shard's replicas are in sync again, because until then none
- * could take over. `before` holds the members' views from before the stop.
+ * Starts a server after a brief stop, and waits until replication in its shard has caught up. Until then, no replica
+ * could take over. `before` holds what the servers reported before the stop.
  */
 async function startAndWaitForShard(cluster: RedisContext, guest: Guest, before: ServerViews): Promise<void> {
   const { server } = vendorOf(cluster.spec.options);
@@ -56,12 +56,13 @@ async function startAndWaitForShard(cluster: RedisContext, guest: Guest, before:
 }
 
 /**
- * Resizes a member's server, stopping the database before and starting it after. A database that is down is left down.
+ * Resizes a member's OpenStack server. If Redis is running, it is stopped before the resize and started again
+ * afterwards.
  */
 export const resize: ActionHandler = (cluster, member, step) =>
   step.argument === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
 
-/** Stops a member's database, if it is running, and rebuilds its server from the desired image. */
+/** Rebuilds a member's OpenStack server from the desired image. If Redis is running, it is stopped first. */
 export const rebuild: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const { server } = vendorOf(cluster.spec.options);

@@ -50,7 +50,7 @@ export type ActionHandler = (cluster: RedisContext, member: Member, step: Step<A
 
 const sysctlFile = "/etc/sysctl.d/60-datastore-redis.conf";
 
-/** Returns the packages that are upgraded together with the server, and its unit. */
+/** Returns the server's package, the name prefixes of the packages that are upgraded with it, and its systemd unit. */
 export function serverPackages(options: Options): ServerPackages {
   const { server } = vendorOf(options);
   return { server: { name: server }, families: packagePrefixes, unit: `${server}.service` };
@@ -78,8 +78,11 @@ export const install: ActionHandler = async (cluster, member) => {
 };
 
 /**
- * Configures the systemd unit to start the server only when that is safe, apply the memory-based limits and stop it
- * cleanly. A running server is not affected until its next stop or start.
+ * Configures the server's systemd unit. A running server is not affected until its next stop or start. The unit:
+ *
+ * - starts the server only when that is safe for the data;
+ * - sets the replication limits that depend on the host's memory;
+ * - stops the server cleanly.
  */
 export async function installUnitGuards({ spec: { options } }: RedisContext, guest: Guest): Promise<void> {
   const { server, user } = vendorOf(options);
@@ -109,15 +112,16 @@ export async function installUnitGuards({ spec: { options } }: RedisContext, gue
 }
 
 /**
- * Configures a member. A running server receives its users, certificates and live settings at once. The configuration
- * file is written last, so an up-to-date file proves that everything else was applied.
+ * Writes a member's certificates and configuration file. A running server also gets its ACL users, certificates and
+ * runtime settings immediately. The configuration file is written last, so an up-to-date file proves that everything
+ * else was applied.
  */
 export const configure: ActionHandler = async (cluster, member, step) =>
   void (await applyConfiguration(cluster, member, step));
 
 /**
- * Performs the `configure` step. Returns whether a running server received the settings, which is false if it is down
- * or unresponsive.
+ * Performs the `configure` step on a member. Returns true if the running server received the settings, and false if the
+ * server is down or unresponsive.
  */
 export async function applyConfiguration(cluster: RedisContext, member: Member, step: Step<Action>): Promise<boolean> {
   const { spec, passwords } = cluster;
@@ -154,7 +158,10 @@ export async function applyConfiguration(cluster: RedisContext, member: Member, 
   return view !== undefined;
 }
 
-/** Applies the limits, users, certificates and live settings to a running server, and checks that it still responds. */
+/**
+ * Applies the replication limits, ACL users, certificates and runtime settings to a running server. Throws if the
+ * server stops responding afterwards.
+ */
 async function configureRunningServer(
   cluster: RedisContext,
   guest: Guest,
@@ -206,8 +213,8 @@ const waitForNewCertificate = (guest: Guest, { address }: Member, authority: Aut
   );
 
 /**
- * Returns the command that applies the memory-based limits to a running server. A starting server gets them from its
- * unit.
+ * Returns the `CONFIG SET` command that sizes a running server's replication limits from the host's memory. At startup,
+ * the systemd unit sets the same limits.
  */
 function limitCommands(info: ServerView["info"], options: Options): Command[] {
   const limits = Object.entries(memoryBasedLimits(info.total_system_memory, options));
@@ -215,8 +222,8 @@ function limitCommands(info: ServerView["info"], options: Options): Command[] {
 }
 
 /**
- * Returns the command that replaces a user atomically. Connected clients stay connected, and removed passwords stop
- * working.
+ * Returns the `ACL SETUSER` command that replaces all of a user's rules atomically. Connected clients stay connected,
+ * and removed passwords stop working.
  */
 const setUserCommand = ([name, rules]: [name: string, rules: string]): Command => [
   "ACL",
@@ -225,7 +232,10 @@ const setUserCommand = ([name, rules]: [name: string, rules: string]): Command =
   ...rules.split(" "),
 ];
 
-/** Updates only the client user, in the running server and in its file. Other pending settings are not applied. */
+/**
+ * Updates the passwords and permissions of the clients' ACL user, both in the running server and in the configuration
+ * file. Other pending settings are not applied.
+ */
 export const secure: ActionHandler = async (cluster, { name }) => {
   const { spec, authority, passwords } = cluster;
   const guest = await cluster.guest(name);
@@ -242,8 +252,8 @@ export const secure: ActionHandler = async (cluster, { name }) => {
 };
 
 /**
- * Replaces the client permissions from an earlier version of this package with the current defaults, so that all
- * members grant the same permissions after any change.
+ * Updates the clients' ACL user if it still has the default permissions of an earlier version of this package. This
+ * way, all members grant the same permissions after any change to the cluster.
  */
 export async function upgradeClientPermissions(cluster: RedisContext, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
@@ -263,8 +273,8 @@ function refuseUnknownCommand(guest: Guest, output: string): void {
 }
 
 /**
- * Awaits an update of a running server's users, and explains an unknown command. Redis 7.0 validates command names only
- * at this point.
+ * Awaits an `ACL SETUSER` call, and throws a clearer error if the server rejects an unknown command name. Redis 7.0
+ * does not detect such names earlier, when the configuration file is validated.
  */
 const explainUnknownCommand = (guest: Guest, update: Promise<unknown>): Promise<unknown> =>
   update.catch((error: unknown) => {
@@ -273,9 +283,9 @@ const explainUnknownCommand = (guest: Guest, update: Promise<unknown>): Promise<
   });
 
 /**
- * Validates a configuration by starting the installed server with it, because only the server knows all its settings.
- * With no port to listen on, the server exits after parsing the file. `dir` is overridden, because the data directory
- * may not exist yet.
+ * Validates a configuration file by starting the installed server with it, because only the server knows all its
+ * settings. The server gets no port to listen on, so it exits after parsing the file. `dir` is overridden, because the
+ * data directory may not exist yet.
  */
 export async function validateConfiguration(guest: Guest, server: string, user: string, text: string): Promise<void> {
   const program = `/usr/bin/${server}`;
@@ -299,8 +309,8 @@ export async function validateConfiguration(guest: Guest, server: string, user: 
 }
 
 /**
- * Describes the unknown settings in the output of Redis 8, if any. It treats them as module settings, and exits when no
- * loaded module defines them.
+ * Describes the unknown settings that Redis 8 lists in its startup output, if any. Redis 8 treats an unknown setting as
+ * a module setting, and exits if no loaded module defines it.
  */
 function describeUnresolvedSettings(output: string): string | undefined {
   const [, list = ""] = /Unresolved Configuration\(s\) Detected:\n([^]*)/.exec(output) ?? [];

@@ -13,20 +13,22 @@ import { dataPath, nodesFile, vendorOf } from "../settings/configuration";
 import type { ActionHandler } from "./prepare";
 
 /**
- * Resets a member so that it starts with a new node ID. Its keys are either lost or held by other members. The old data
- * are moved aside before the marker is reset; otherwise an interruption could let it start with its old ID.
+ * Resets a member so that it starts empty, with a new node ID. Its old data directory is renamed, not deleted. This
+ * step is used only when the member's keys are already lost, or other members have them.
  */
 export const clean: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   const backupPath = `${dataPath}.emptied-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
+  // Move the data aside before resetting the volume's marker file. Otherwise an interruption could let the server start
+  // with its old node ID.
   await guest.run(sh`[ ! -e ${dataPath} ] || mv -T ${dataPath} ${backupPath}
 sync -f ${mountPoint}`);
   await writeMarker(guest, cluster.spec.owner, member, { hasHadData: false, left: false });
 };
 
 /**
- * Starts a server, with the node ID stored in its data or with a new one. In a cluster that was stopped, replicas start
- * once the primaries agree.
+ * Starts a member's server and waits until it responds. A server with data keeps its node ID, and an empty one gets a
+ * new ID. When a stopped cluster is started, each replica first waits until the primaries agree on the cluster state.
  */
 export const start: ActionHandler = async (cluster, member, step) => {
   const { owner, options } = cluster.spec;
@@ -51,7 +53,10 @@ export const start: ActionHandler = async (cluster, member, step) => {
 const hasUnknownCredentials = async (cluster: RedisContext, guest: Guest): Promise<boolean> =>
   isCredentialMismatch((await queryServer(guest, cluster.authority)).why);
 
-/** Returns shell commands that start a server now and at each boot, with synchronous writes for its `nodes.conf`. */
+/**
+ * Returns shell commands that start the server and enable it at boot. They also make writes to `nodes.conf`
+ * synchronous.
+ */
 function startCommands({ spec }: RedisContext, verb: "start" | "restart"): string {
   const { server, user } = vendorOf(spec.options);
   const syncDirectory = dirname(`${dataPath}/${nodesFile}`);

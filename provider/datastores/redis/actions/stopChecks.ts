@@ -24,12 +24,11 @@ export interface StopContext {
 const replanRemedy = "run `pulumi up` again to plan from the current state";
 
 /**
- * Refuses to restart a primary while another member of its shard could take over. The plan promotes that member first,
- * but a later failover may have reversed the promotion, so the roles are read again.
+ * Refuses to restart a primary if its shard has another member. The plan promotes that member first, but a later
+ * failover may have reversed the promotion. This check therefore reads the roles again.
  *
- * The state of the other member does not matter: if it is not in sync, it could take over with incomplete data during
- * the restart. The exception is a primary that is restarted because it was unresponsive. Only a connected replica
- * blocks that restart.
+ * Even a member that is out of sync blocks the restart, because it could take over with incomplete data. There is one
+ * exception: if the primary is being restarted because it was unresponsive, only a connected replica blocks it.
  */
 export async function refuseIfPrimary({ cluster, guest, step }: StopContext): Promise<ServerViews> {
   const views = await queryServers(cluster, allMemberNames(cluster));
@@ -55,8 +54,10 @@ export const connectedReplicasOf = (id: string, views: ServerViews): string[] =>
     .map(([name]) => name);
 
 /**
- * Refuses to stop a primary in parallel with its replica, which a failover after planning can cause. Before the first
- * member of a running cluster stops, also waits until all members are in the cluster and agree.
+ * Refuses if one step would stop both a primary and its replica. That can happen if a failover swapped roles after the
+ * plan was made.
+ *
+ * If no member has been stopped yet, this function first waits until all members agree on the cluster state.
  */
 export async function refuseIfStoppingWithReplica({ cluster, guest, step }: StopContext): Promise<void> {
   let views = await queryServers(cluster, allMemberNames(cluster));
@@ -79,8 +80,8 @@ export async function refuseIfStoppingWithReplica({ cluster, guest, step }: Stop
 }
 
 /**
- * Refuses to remove a member that owns slots in the view of any other member. Also refuses if it has the only copy of
- * keys from an interrupted move.
+ * Refuses to remove a member if any other member reports that it owns slots. Also refuses if an interrupted slot
+ * migration left the only copy of some keys on this member.
  */
 export async function refuseIfOwnsSlotsOrKeys({ cluster, guest }: StopContext): Promise<ServerViews> {
   const views = await queryServers(
@@ -110,11 +111,13 @@ export async function refuseIfOwnsSlotsOrKeys({ cluster, guest }: StopContext): 
 
 /**
  * Refuses to stop a replica whose primary does not respond. The primary may have crashed, and the replica must then
- * take over. Otherwise the primary would come back with only the data on its disk, and the newer writes would be lost.
- * A primary that a run stopped is safe, because it saved all its data.
+ * take over. Otherwise the primary would come back with only the data on its disk, and newer writes would be lost.
  *
- * If the replica itself does not respond, the other members are asked for its primary. The same cause may make the
- * primary unresponsive too. That is safe as long as its process runs, because it still has all data in memory.
+ * The stop is still allowed in two cases:
+ *
+ * - This package stopped the primary on purpose, so the primary has saved all its data.
+ * - The replica does not respond either, and the primary's process is running. One cause may have made both
+ *   unresponsive, and the primary still has all its data in memory.
  */
 export async function refuseIfPrimaryIsUnresponsive({ cluster, guest }: StopContext): Promise<void> {
   const { said: view } = await queryServer(guest, cluster.authority);
@@ -138,7 +141,8 @@ const primaryNameOf = (cluster: RedisContext, nodes: Node[], { of }: Node): stri
   memberNameAt(cluster, nodes.find(({ id, slots }) => id === of && slots !== "")?.address);
 
 /**
- * Returns the primary of a member that runs but does not respond, according to the first other member that knows it.
+ * Finds the primary of an unresponsive member by asking the other members. The first one that knows the unresponsive
+ * member gives the answer. Returns undefined if the member's server is not running.
  */
 async function findPrimaryOfUnresponsive(cluster: RedisContext, guest: Guest): Promise<string | undefined> {
   if (isUnitDown(await serverUnitState(guest, cluster))) return undefined;

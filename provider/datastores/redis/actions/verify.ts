@@ -9,8 +9,9 @@ import { takeSnapshot, waitUntilPersisted } from "../persistence/saving";
 import { cleanUpClusterState } from "./cleanup";
 
 /**
- * Waits until all members agree, each is serving or replicating, and this member's data are on disk. Then marks its
- * volume as initialized, so that the member will not start if the volume is later emptied.
+ * Confirms that a member is healthy at the end of a run. Waits until the cluster is consistent and the member's data
+ * are on disk. Then records on the volume that it has held data, so that the server refuses to start if those data
+ * later disappear.
  */
 export const verify: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
@@ -24,8 +25,8 @@ export const verify: ActionHandler = async (cluster, member, step) => {
 };
 
 /**
- * Takes a snapshot if the server has none yet. Otherwise its initialized volume would look emptied, and the member
- * would not start.
+ * Takes a snapshot if the server has none yet. Without a snapshot file, the volume would look as if it had lost its
+ * data, and the server would refuse to start.
  */
 async function makeFirstSnapshot(cluster: RedisContext, guest: Guest): Promise<void> {
   const file = `${dataPath}/${dataFile(cluster.spec.options)}`;

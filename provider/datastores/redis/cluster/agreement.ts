@@ -6,15 +6,17 @@ import { hasFailed, isEstablished, openSlots, findSelfNode, slotOwnershipSignatu
 import { unionSlots, slotCount } from "../slots/slots";
 
 /**
- * The members that must be in the cluster for an agreement to count. "any" requires none in particular, and "in"
- * requires all the given members. "exactly" also requires that there is no other node, no open slot and no disconnected
- * replica.
+ * How strictly `waitForClusterAgreement` checks the members that it is given.
+ *
+ * - `any`: members that do not respond or are not in the cluster are ignored.
+ * - `in`: every given member must be in the cluster.
+ * - `exactly`: as `in`, and the cluster must have no other node, no migrating slot and no disconnected replica.
  */
 type Presence = "in" | "exactly" | "any";
 
 /**
- * Waits until the given members that are in the cluster report it healthy and agree on slot ownership, several times in
- * a row. Returns their views.
+ * Waits until the given members report a healthy cluster and agree on who owns each slot. The agreement must hold for
+ * several polls in a row. Returns each member's last replies.
  */
 export async function waitForAgreement(
   cluster: RedisContext,
@@ -52,7 +54,9 @@ function describeDisagreement(views: ServerViews, exactly: boolean): string | un
   return signatures.size === 1 ? undefined : `the members have ${signatures.size} different views of slot ownership`;
 }
 
-/** Describes the problem that a member reports with the slots, if any. */
+/**
+ * Describes a problem with the slots that a member reports, such as unserved slots. Returns undefined if it has none.
+ */
 function describeSlotProblem(name: string, { nodes, cluster }: ServerView, exactly: boolean): string | undefined {
   const { open, of } = findSelfNode(nodes);
   if (cluster.cluster_state !== "ok") return `${name} reports cluster state ${cluster.cluster_state}`;
@@ -62,14 +66,17 @@ function describeSlotProblem(name: string, { nodes, cluster }: ServerView, exact
   return open.length > 0 && of === undefined ? `${name} has slots that are still migrating` : undefined;
 }
 
-/** Describes how many of the other members this member does not know or considers failed, if any. */
+/** Returns a message if this member does not see every node in `ids` as healthy. The message gives their number. */
 function describeUnknownMembers(name: string, { nodes }: ServerView, ids: string[]): string | undefined {
   const known = nodes.filter((node) => isEstablished(node) && !hasFailed(node)).map(({ id }) => id);
   const unknown = ids.filter((id) => !known.includes(id));
   return unknown.length > 0 ? `${name} does not see ${unknown.length} of the other members as healthy` : undefined;
 }
 
-/** Describes a member's extra nodes or broken replication link, if any. */
+/**
+ * Returns a message if a member knows nodes that are not members, or if it is a replica that is disconnected from its
+ * primary.
+ */
 function describeLeftovers(name: string, { nodes, info }: ServerView, ids: string[]): string | undefined {
   if (nodes.length !== ids.length) return `${name} knows nodes that are not members (${nodes.length - ids.length})`;
   const isReplica = findSelfNode(nodes).of !== undefined;

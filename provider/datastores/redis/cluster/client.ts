@@ -14,14 +14,15 @@ export type Reply = string | number | null | Reply[] | { error: string };
 export type Command = (string | number)[];
 
 /**
- * Returns the Python client that runs on a member and talks to its server. It sends many commands from one process, and
- * reads secrets from standard input so that they never appear in its arguments.
+ * Returns the source of a small Python Redis client, which runs on a member's host and talks to the local server. The
+ * client sends many commands from one process. It reads secrets from standard input, so that they never appear in its
+ * arguments.
  */
 export const clientScript = (): string => renderTemplate(dirname(__dirname), "redis.py", requirePlainWord, {});
 
 /**
- * Returns the administrator credentials derived from each CA. The client tries them all, because a server may not know
- * every CA yet.
+ * Returns the administrator's user name and password for each certificate authority (CA). The password is derived from
+ * the CA's key. During a CA rotation a server may not have the newest password yet, so the client tries them all.
  */
 export const adminCredentials = (authority: Authority): [name: string, password: string][] =>
   accountsPerAuthority(authority).map(({ administrator: { name, password } }) => [name, password]);
@@ -36,8 +37,8 @@ export const runReadCommands = async (guest: Guest, authority: Authority, comman
   ) as Reply[];
 
 /**
- * Runs commands that change a member's server. The guest rejects them unless this run holds the lease. Throws Redis's
- * error if a command fails.
+ * Runs commands that change a member's Redis server, and throws Redis's error if one fails. The host runs them only
+ * while this run holds the lease that locks out concurrent runs.
  */
 export async function runWriteCommands(guest: Guest, authority: Authority, commands: Command[]): Promise<Reply[]> {
   const replies = JSON.parse(
@@ -53,15 +54,15 @@ export async function runWriteCommands(guest: Guest, authority: Authority, comma
   return replies;
 }
 
-/** Runs one command for the CLI, and formats the reply for the user. */
+/** Runs the Redis command that a user passed to this package's `client` command, and formats the reply for printing. */
 export async function runCliCommand({ authority }: RedisContext, guest: Guest, args: string[]): Promise<string> {
   const [reply] = await runWriteCommands(guest, authority, [args]);
   return typeof reply === "string" ? reply.trimEnd() : JSON.stringify(reply, null, 2);
 }
 
 /**
- * Returns whether a connection error means that the server runs with users or certificates from a CA that this run does
- * not have.
+ * Returns whether a connection error is a wrong password or an untrusted certificate. Both mean that the server was set
+ * up with a certificate authority that this run does not have.
  */
 export const isCredentialMismatch = (why: string): boolean => /WRONGPASS|CERTIFICATE_VERIFY_FAILED/.test(why);
 
@@ -92,8 +93,8 @@ const viewCommands: Command[] = [
 ];
 
 /**
- * Returns a server's view, or the reason why there is none. A server that is loading data returns only `info`, with its
- * progress.
+ * Asks a server about itself and its cluster. Returns the parsed replies as `said`, or the error as `why`. A server
+ * that is still loading its data gives no `said`, but `info` shows its progress.
  */
 export async function queryServer(
   guest: Guest,
@@ -129,10 +130,11 @@ export async function queryServer(
 }
 
 /**
- * Returns the password hashes from an `ACL GETUSER` reply, which alternates names and values. A user that is disabled
- * or needs no password has none.
+ * Returns the password hashes from an `ACL GETUSER` reply. The list is empty for a user that is disabled or needs no
+ * password.
  */
 function parsePasswordHashes(user: Reply[]): string[] {
+  // The reply is a flat list that alternates field names and values.
   const valueOf = (name: string) => user[user.indexOf(name) + 1] as string[];
   return valueOf("flags").includes("on") ? valueOf("passwords") : [];
 }

@@ -51,7 +51,7 @@ export const parseClusterNodes = (text: string): Node[] =>
     });
 
 export const isSelf = ({ flags }: Node): boolean => flags.includes("myself");
-/** Returns the entry of the server that produced the node list. */
+/** Returns the `CLUSTER NODES` entry with the `myself` flag, which describes the queried server. */
 export const findSelfNode = (nodes: Node[]): Node => nodes.find(isSelf)!;
 /** Returns whether the node is still in handshake, during which its ID is temporary. */
 export const isInHandshake = ({ flags }: Node): boolean => flags.includes("handshake");
@@ -72,9 +72,11 @@ export const primariesAwaitingFailover = (nodes: Node[]): Node[] =>
   );
 
 /**
- * Returns slot ownership as one string, which is equal on nodes that agree. `excluded` slots are omitted. A node that
- * is importing a slot ignores all claims to that slot, so after a failover of the source it knows no owner for it
- * (Redis: `cluster.c`, clusterUpdateSlotsConfigWith).
+ * Returns a string that lists the owner of each slot, for comparing the views of different nodes. The slots in
+ * `excluded` are left out.
+ *
+ * Callers exclude migrating slots, because nodes may never agree on those. An importing node ignores all claims to the
+ * slot, so it knows no owner after the source fails over (Redis: `cluster.c`, clusterUpdateSlotsConfigWith).
  */
 export const slotOwnershipSignature = (nodes: Node[], excluded: Slots = []): string =>
   nodes

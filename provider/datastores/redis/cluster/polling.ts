@@ -9,12 +9,12 @@ import { serverUnitState } from "../observe";
 /** The timeout, in seconds, of waits that involve no data transfer. */
 export const shortWaitSeconds = 120;
 /**
- * Seconds without progress after which a wait for data times out. It is long because a primary may first write the data
- * to its own disk, during which the replica shows no progress.
+ * The seconds without progress after which a wait for data to load, sync or save times out. The timeout is long,
+ * because a replica shows no progress while its primary writes the RDB file for a full sync.
  */
 export const noProgressSeconds = 1800;
 
-/** The views of the servers that responded, by member name. */
+/** What each responding server reports about itself and its cluster, by member name. */
 export type ServerViews = Map<string, ServerView>;
 
 /** Queries the servers of the given members in parallel. Members that do not respond are omitted. */
@@ -28,7 +28,7 @@ async function queryMember(cluster: RedisContext, name: string): Promise<ServerV
   return guest && (await queryServer(guest, cluster.authority)).said;
 }
 
-/** Returns a member's view. Throws if the member did not respond. */
+/** Returns one member's replies from the result of `queryServers`. Throws if that member did not respond. */
 export function requireView(views: ServerViews, name: string): ServerView {
   const view = views.get(name);
   if (view) return view;
@@ -47,15 +47,17 @@ export const createProgressMeter = (cluster: RedisContext, name: string) => asyn
 
 /** A condition that each of several members must reach. */
 export interface WaitGoal {
-  /** The description of the wait in progress lines and in the timeout error. */
+  /** The text that describes the wait, in progress messages and in the timeout error. */
   words: string;
   /** Returns true if the member has reached the goal, or else the reason why it has not. */
   check: (name: string, view: ServerView) => true | Promise<true | string>;
 }
 
 /**
- * Waits until each of the given members has reached a goal. Members that do not respond are skipped. Progress is
- * measured only on members that are still behind, because client writes on the others would extend the wait forever.
+ * Waits until `check` passes for each of the given members. Members that do not respond are skipped.
+ *
+ * The wait times out when the members that still fail the check stop making progress. The other members are not
+ * measured, because client writes on them would look like progress forever.
  */
 export async function waitForMembers(
   cluster: RedisContext,
@@ -93,8 +95,8 @@ export async function waitUntilResponding(cluster: RedisContext, guest: Guest, s
 }
 
 /**
- * Waits until a server has loaded its data, because it accepts no settings before that, and returns its view. Returns
- * undefined without waiting if the server is down or unresponsive.
+ * Waits until a server has loaded its data, then returns its replies about itself and its cluster. Callers need this
+ * wait because a loading server accepts no settings. Returns undefined at once if the server is down or unresponsive.
  */
 export async function queryServerOnceLoaded(cluster: RedisContext, guest: Guest): Promise<ServerView | undefined> {
   let lastView: ServerView | undefined;

@@ -32,7 +32,7 @@ export const promote: ActionHandler = async (cluster, member) => {
 const isRunning = async (cluster: RedisContext, name: string): Promise<boolean> =>
   !isUnitDown(await serverUnitState(await cluster.guest(name), cluster));
 
-/** Returns the members in `others` whose installed major version is older than that of `member`. */
+/** Returns the members in `peers` that have an older major version installed than `member` has. */
 async function findOlderMembers(cluster: RedisContext, member: string, peers: string[]): Promise<string[]> {
   const { server } = vendorOf(cluster.spec.options);
   const installedVersionOf = async (name: string) =>
@@ -44,9 +44,11 @@ async function findOlderMembers(cluster: RedisContext, member: string, peers: st
 }
 
 /**
- * Prevents a replica with an older version from being promoted. Until it is rebuilt it replicates the newer primary,
- * whose full sync it cannot read. Call this only once the newer replica is ready: if the primary failed before that, an
- * older replica might have the only copy of the data.
+ * Sets `cluster-replica-no-failover` on a replica that still runs the older version during an upgrade. That replica
+ * cannot read a full sync from an upgraded primary, so it must not take over.
+ *
+ * Call this only once the upgraded replica is ready for promotion. If the primary failed before that, the older replica
+ * might have the only copy of the data.
  */
 async function disableFailover(cluster: RedisContext, name: string): Promise<void> {
   await runWriteCommands(await cluster.guest(name), cluster.authority, [

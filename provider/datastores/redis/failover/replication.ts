@@ -61,9 +61,11 @@ export async function waitForReplicas(
 }
 
 /**
- * Returns a check that reports why a replica is not in sync yet, and throws if its full sync is interrupted repeatedly.
- * A replica that was disconnected while loading still shows its link as up for a moment. It therefore counts as synced
- * only when it reaches the offset that its primary had when the link came up.
+ * Returns a polling function that yields true once a replica is in sync, or else the reason why it is not. The function
+ * throws if the full sync keeps restarting.
+ *
+ * The link status alone is not enough: a replica that was disconnected while loading briefly shows its link as up. The
+ * replica must also reach the offset that its primary had when the link came up.
  */
 export function createSyncCheck(cluster: RedisContext, name: string): (view: ServerView) => Promise<true | string> {
   const countFailedSyncs = createFailedSyncCounter();

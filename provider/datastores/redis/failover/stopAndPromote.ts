@@ -35,15 +35,15 @@ const maxFailoverAttempts = 5;
  */
 type StopReason = "restart" | "hold" | "leave" | "copy";
 
-/** The preconditions for stopping a member. Every stop reason defines all of them. */
+/** The checks and waits that must pass before a member stops. Each `StopReason` has its own set. */
 interface StopConditions {
   /** Runs once for all members that stop in parallel, before any of them is changed. */
   together: (stop: StopContext) => Promise<void>;
   /** Waits until the data that the member holds in memory are on disk, on this member or on others. */
   save: (stop: StopContext) => Promise<void>;
-  /** Refuses if clients still depend on this member. Returns the views that it queried, if any. */
+  /** Refuses if clients still depend on this member. Returns the servers' replies, if the check queried any. */
   refuseIfNeeded: (stop: StopContext) => Promise<ServerViews>;
-  /** The behaviour of a server that cannot save its data at shutdown. */
+  /** What the server does if it cannot save its data at shutdown. */
   unsaved: "keep running" | "stop anyway";
 }
 
@@ -52,16 +52,17 @@ const noViews = async (): Promise<ServerViews> => new Map();
 
 const conditions: Record<StopReason, StopConditions> = {
   restart: { together: noop, save: waitForShardToSave, refuseIfNeeded: refuseIfPrimary, unsaved: "keep running" },
-  // Clients need no member of a cluster that is stopping. The group check ensures that replicas stop before their
-  // primary.
+  // The whole cluster is stopping, so clients need none of its members. `together` ensures that replicas stop before
+  // their primary.
   hold: {
     together: refuseIfStoppingWithReplica,
     save: waitForShardToSave,
     refuseIfNeeded: noViews,
     unsaved: "keep running",
   },
-  // The member's slots have moved to other shards, so the members that stay have its data. Other leaving members own no
-  // slots either. A move started by an earlier run could still send it keys, so that move must end first.
+  // The member's slots have moved to other shards, so the remaining members have its data. Other members that are being
+  // removed own no slots either. A slot migration from an earlier run could still send this member keys, so that
+  // migration must end first.
   leave: {
     together: ({ cluster }) => waitForEarlierMove(cluster),
     save: ({ cluster, guest }) => saveToDisk(cluster, memberNamesOf(cluster.spec), guest),
@@ -73,20 +74,18 @@ const conditions: Record<StopReason, StopConditions> = {
 };
 
 /**
- * Stops a member's server, provided that no acknowledged write can be lost. Steps must not stop a server in any other
- * way.
+ * Stops a member's Redis server without losing an acknowledged write. Steps must not stop a server in any other way.
  *
- * After a crash a server has only the data on its disk. Newer writes on its replicas survive only if one of them takes
- * over. The function therefore proceeds in this order:
+ * After a crash a server has only the data on its disk. Newer writes survive only if a replica takes over. The function
+ * therefore works in this order:
  *
  * 1. Checks that the stop interrupts no operation, and that no replica stops in parallel with its primary.
- * 2. Waits until the member's data are on disk, either its own or those of all members that serve the data from now on.
- * 3. Checks that clients do not depend on the member. It must not be the primary while a shard peer could be, and a
- *    leaving member must own no slots and have no keys that the others lack.
- * 4. Checks that the member's primary responds. Otherwise the primary may have crashed, and the member must take over.
- *    If the member itself does not respond, the other members are asked for its primary.
- * 5. Calls `mark`, which keeps the member from starting by itself. This must come after check 4, because a replica that
- *    is refused there must still restart after a crash.
+ * 2. Waits until the member's data are on disk. For a member that is being removed, the remaining members' disks count.
+ * 3. Checks that clients do not depend on the member. A primary must first hand over to a replica, if it has one. A
+ *    member that is being removed must own no slots, and must not have the only copy of any key.
+ * 4. Checks that the member's primary responds. If the primary has crashed, the member is needed to take over.
+ * 5. Calls `mark`, which keeps the server from starting by itself. This comes after check 4, because a replica that is
+ *    refused there must still restart after a crash.
  * 6. Makes the server save its data and exit. A server that cannot save keeps running, unless others have its data.
  *
  * Items 1 to 3 depend on the reason for the stop: see `conditions`. `prepare` is called between 1 and 2.
@@ -108,10 +107,13 @@ export async function stopSafely(
 }
 
 /**
- * Waits until every member of the stopping member's shard has its data on disk. The member itself must, because a
- * server refuses to exit during the first AOF rewrite after a full sync, and systemd eventually kills it. Its peers
- * must, because one of them serves alone in the meantime and could crash. With `snapshots` there is no wait, because
- * the server writes a snapshot as it stops.
+ * Before a member stops, waits until every member of its shard has its data on disk.
+ *
+ * - The stopping member must finish saving. Redis refuses to exit during the first AOF rewrite after a full sync, and
+ *   systemd would eventually kill it.
+ * - The other members must finish saving. One of them will serve the shard alone, and could crash.
+ *
+ * In the `snapshots` persistence mode there is no wait, because the server writes a snapshot as it stops.
  */
 async function waitForShardToSave({ cluster, guest }: StopContext): Promise<void> {
   if (cluster.spec.options.persistence === "snapshots") return;
@@ -120,13 +122,13 @@ async function waitForShardToSave({ cluster, guest }: StopContext): Promise<void
 }
 
 /**
- * Saves a server's data and stops it. Uses SHUTDOWN, because a server that cannot save then reports the error and keeps
- * running; stopped by systemd alone, it would report nothing and be killed. With `snapshots` the command includes SAVE,
- * because a server without a `save` setting writes no snapshot by default.
+ * Saves a server's data and stops it with the SHUTDOWN command. With SHUTDOWN, a server that cannot save reports the
+ * error and keeps running. If systemd alone stopped it, the server would report nothing and be killed.
  */
 async function shutDown({ cluster, guest }: StopContext, unsaved: StopConditions["unsaved"]): Promise<void> {
   const { authority, spec } = cluster;
   const { server } = vendorOf(spec.options);
+  // In `snapshots` mode, ask for SAVE. A server without a `save` setting writes no snapshot by default.
   const modifiers = [spec.options.persistence === "snapshots" ? "SAVE" : "", unsaved === "stop anyway" ? "FORCE" : ""];
   if ((await queryServer(guest, authority)).said)
     await runWriteCommands(guest, authority, [["SHUTDOWN", ...modifiers.filter(Boolean)]]).catch((error) => {
@@ -155,20 +157,21 @@ const waitUntilSaved = ({ authority }: RedisContext, guest: Guest, server: strin
   );
 
 /**
- * Promotes a replica once that is safe. Steps must not promote a replica in any other way.
+ * Promotes a replica once it is in sync and has its data on disk. Steps must not promote a replica in any other way.
+ * `prepare` is called just before the failover.
  *
- * The replica must be connected, or the failover would pause the primary's writes for nothing. Its data must be on
- * disk, because a primary that crashes serves only those. The disk is checked again after the failover, because the
- * replica may have done another full sync in between. `prepare` is called once the replica is ready.
+ * A failover to a disconnected replica would pause the primary's writes for nothing. A new primary with unsaved data
+ * would lose those data in a crash.
  */
 export async function failOverSafely(cluster: RedisContext, guest: Guest, prepare: () => Promise<void>): Promise<void> {
   await waitUntilPromotable(cluster, guest);
   await prepare();
   await failOver(cluster, guest);
+  // Check the disk again, because the replica may have done another full sync since the first check.
   if (cluster.spec.options.persistence !== "snapshots") await waitUntilPersisted(cluster, [guest.name], guest);
 }
 
-/** Waits until a replica is ready for promotion, whichever node its primary is. */
+/** Waits until a replica is in sync with its current primary and has saved its data to disk. */
 async function waitUntilPromotable(cluster: RedisContext, guest: Guest): Promise<void> {
   const checkSync = createSyncCheck(cluster, guest.name);
   const waitForSync = (descriptionSuffix: string, checkDisk: (view: ServerView) => true | Promise<true | string>) =>

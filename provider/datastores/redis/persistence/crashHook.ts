@@ -3,22 +3,27 @@ import { printFirstRewriteScript } from "./disk";
 import type { Options } from "../options";
 
 /**
- * The path of the crash hook. It runs as root before each server start, and with the argument `stopped` after each
- * exit.
+ * The path of the script that protects replicas' data after their primary crashes. systemd runs the script as root
+ * before each server start. It also runs the script after each exit, with the argument `stopped`.
  */
 export const crashHookPath = "/usr/local/lib/datastores/after-crash";
 
-/** The marker file that exists from each start until a clean shutdown. Finding it at a start indicates a crash. */
+/**
+ * A file that is created at each start and deleted after a clean shutdown. If it exists at a start, the server crashed.
+ */
 const runningMarker = `${dataPath}/serves`;
 
 /** Returns a shell command that prints the end of a unit's journal, oldest line first. */
 export const printJournalScript = (unit: string): string => `timeout 10 journalctl -q -o cat -n 100000 -u ${unit}`;
 
 /**
- * Returns an awk program that reads a server's log and prints the replicas that may have newer data than the server's
- * disk. Connected replicas always count. With an append-only file a disconnected replica does not, because the file has
- * since received all of its writes. With snapshots it counts until the next snapshot, and the program prints "all" if
- * the log mentions no replica. A server start disconnects all replicas.
+ * Returns an awk program that reads a primary's log and prints the replicas that may have newer data than the primary's
+ * disk.
+ *
+ * - A connected replica is always printed. A server start in the log counts as a disconnection of all replicas.
+ * - With an append-only file, a disconnected replica is not printed. Every write that it has is in that file by now.
+ * - With snapshots, a disconnected replica is printed unless a snapshot was saved after it disconnected.
+ * - With snapshots, the program prints "all" if the log mentions no replica.
  */
 const replicasAheadProgram = (persistence: Options["persistence"]): string => `
 function saved(each) { for (each in has) if (!follows[each]) delete has[each] }
@@ -31,13 +36,12 @@ ${persistence === "snapshots" ? "/DB saved on disk|Background saving terminated 
 END { for (each in has) print each${persistence === "snapshots" ? '; if (!known) print "all"' : ""} }`;
 
 /**
- * Returns a shell function that reads replica addresses and prints the replicas that have finished loading their
- * primary's data.
+ * Returns a shell function that filters a list of replica addresses. It keeps the replicas that have finished loading
+ * their full sync.
  *
- * A primary logs a sync as successful as soon as it has sent the data. Writes that arrive while the replica loads them
- * are buffered only on the primary, so the replica would take over without them. Such a replica replies LOADING, or
- * does not reply while it flushes its old data. An unreachable replica counts as loaded, because the network may not be
- * up yet at boot.
+ * The primary's log cannot show this, because it reports success as soon as the data are sent. A replica that is still
+ * loading lacks the writes made since, so it should not take over. Such a replica replies LOADING, or does not reply
+ * while it flushes its old data. An unreachable replica is kept, because the network may not be up yet at boot.
  */
 const loadedReplicasFunction = (unit: string): string => `word() { sed -n "s/^$1 //p" ${configFile}; }
 have_read() {
@@ -49,17 +53,19 @@ have_read() {
 `;
 
 /**
- * Returns the crash hook script, which keeps a crashed primary from overwriting newer data on its replicas.
+ * Returns the script that keeps a crashed primary from overwriting newer data on its replicas.
  *
  * After a crash a primary has only the data on its disk. If it came back before a replica took over, the replicas would
- * resync and discard their newer writes. The script therefore delays the start by twice `cluster-node-timeout`. This
- * applies even if only the process crashed, because a server with a busy disk buffers appends for up to two seconds
- * (Redis: `aof.c`, flushAppendOnlyFile). With `always` the file is complete, so there is no delay. The script does not
- * wait for a replica that was disconnected or still syncing, because that replica would take over with less data.
+ * resync and discard their newer writes. The script therefore delays the start by twice `cluster-node-timeout`.
  *
- * Until the first AOF rewrite after a full sync ends, the disk holds the data from before that sync, and another member
- * has newer data. A delay does not help then: the previous primary may be down or not yet connected, and never takes
- * over by itself. The script moves such data aside, and the server stays down as if its volume had been emptied.
+ * - The delay applies even if only the process crashed. A server with a busy disk buffers AOF writes for up to two
+ *   seconds (Redis: `aof.c`, flushAppendOnlyFile).
+ * - There is no delay in the `always` persistence mode, because the append-only file is complete.
+ * - There is no delay for a replica that was disconnected or still syncing. It would take over with less data.
+ *
+ * A crash during the first AOF rewrite after a full sync is handled differently. The disk then holds the data from
+ * before that sync, and the previous primary has newer data. A delay would not help, because that member may be down
+ * or disconnected, and never takes over by itself. The script moves the outdated data aside, and the server stays down.
  */
 export function crashHookScript(unit: string, persistence: Options["persistence"]): string {
   const queriesReplicas = persistence === "every-second";

@@ -10,19 +10,21 @@ export const printFirstRewriteScript = (data: string): string =>
   `[ -z "$(ls -d "${data}"/appendonlydir/temp-*.incr 2>/dev/null)" ] || echo first=yes`;
 
 /**
- * Returns whether the first AOF rewrite after a full sync is scheduled or running. Until it ends, the data are only in
- * memory. `first` is the result of `probeFirstRewrite`.
+ * Returns whether the first AOF rewrite after a full sync is scheduled or running. Until that rewrite ends, the synced
+ * data are only in memory. `first` is the result of `probeFirstAofRewrite`.
  */
 export const isFirstRewritePending = (info: InfoFields, first: string | undefined): boolean =>
   info.aof_rewrite_scheduled === "1" || (info.aof_rewrite_in_progress === "1" && first === "yes");
 
 /**
- * Returns the reason why a server's disk may lack data that are in memory, or undefined if everything is saved.
+ * Returns the reason why a server's disk may lack data that are in memory, or undefined if everything is saved. `first`
+ * is the result of `probeFirstAofRewrite`.
  *
- * After a full sync the old append-only file stays in place until the first rewrite ends. That takes minutes for 50 GB,
- * although the link is already up. A failed first rewrite is rescheduled at once. Later rewrites are ignored: under
- * heavy writes some member is always rewriting, and the old file stays complete until the rewrite ends (Redis: `aof.c`,
- * startAppendOnly and AOF_WAIT_REWRITE). `first` is the result of `probeFirstRewrite`.
+ * After a full sync, the append-only file is outdated until the first AOF rewrite ends. That takes minutes for 50 GB,
+ * although the replication link is already up. If that rewrite fails, Redis reschedules it at once.
+ *
+ * Later rewrites are ignored, because the old file stays complete while they run. Under heavy writes, some member is
+ * always rewriting (Redis: `aof.c`, startAppendOnly and AOF_WAIT_REWRITE).
  */
 export function describeUnsavedData(
   info: InfoFields,
@@ -53,9 +55,11 @@ export function describeSyncProgress(info: InfoFields): string | undefined {
 }
 
 /**
- * Returns a function that counts a replica's failed full syncs, given the result of `INFO replication` at each poll. A
- * primary disconnects a replica whose output buffer overflows, and the sync starts over. While the link is down, the
- * replica's offset is that of its last sync, so each failed sync shows as a higher offset.
+ * Returns a function that counts a replica's failed full syncs. Call it with the result of `INFO replication` at each
+ * poll.
+ *
+ * A full sync fails and starts over when the replica's output buffer on the primary overflows. The replica shows this
+ * in one of two ways: its offset rises while its link is still down, or its count of received bytes drops.
  */
 export function createFailedSyncCounter(): (info: InfoFields) => number {
   let failedSyncs = 0;

@@ -7,12 +7,12 @@ import { vendorOf } from "../settings/configuration";
 import { describeUnsavedData } from "./disk";
 import { probeFirstRewrite } from "../observe";
 
-/** The number of failed AOF rewrites after which a wait for the disk fails. */
+/** The number of failed AOF rewrites after which the wait for a server to save its data gives up. */
 const maxWriteFailures = 3;
 
 /**
- * Waits until the given members have all their data on disk. With `snapshots`, each takes a snapshot now. Members that
- * do not respond are skipped.
+ * Waits until the given members have all their data on disk. In the `snapshots` persistence mode, each member takes a
+ * snapshot now. Members that do not respond are skipped.
  */
 export async function saveToDisk(cluster: RedisContext, members: string[], logGuest: Guest): Promise<void> {
   if (cluster.spec.options.persistence !== "snapshots") return waitUntilPersisted(cluster, members, logGuest);
@@ -30,8 +30,8 @@ export async function waitUntilPersisted(cluster: RedisContext, members: string[
 }
 
 /**
- * Returns a check that reports why a server's data are not all on disk yet. The check throws after repeated write
- * failures.
+ * Returns a polling function that yields true once all of a server's data are on disk, or else the reason why they are
+ * not. The function throws after repeated failures of the AOF rewrite.
  */
 export function createPersistenceCheck(
   cluster: RedisContext,
@@ -54,7 +54,7 @@ export function createPersistenceCheck(
   };
 }
 
-/** Takes a snapshot and waits until it is written. A snapshot that was already in progress does not count. */
+/** Takes a new RDB snapshot and waits until it is written. If one is already in progress, waits for it to end first. */
 export async function takeSnapshot(cluster: RedisContext, guest: Guest): Promise<void> {
   const { server } = vendorOf(cluster.spec.options);
   /** The server's snapshot count when this snapshot started. */
@@ -83,8 +83,8 @@ export async function takeSnapshot(cluster: RedisContext, guest: Guest): Promise
 }
 
 /**
- * Starts a snapshot. Returns false if the server is already writing one, because of its `save` setting or for a
- * replica.
+ * Starts a snapshot with BGSAVE. Returns false if the server is already writing one, such as a scheduled snapshot or
+ * the RDB file for a replica's full sync.
  */
 const tryStartSnapshot = (cluster: RedisContext, guest: Guest): Promise<boolean> =>
   runWriteCommands(guest, cluster.authority, [["BGSAVE", "SCHEDULE"]]).then(

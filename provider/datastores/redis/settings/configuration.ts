@@ -25,8 +25,8 @@ export const requiredPackages = (options: Pick<Options, "vendor">): string[] => 
 export const aptPreferencesFile = "/etc/apt/preferences.d/99-datastore";
 
 /**
- * Returns apt preferences that allow only one major version of the server and its tools. Installing `name=version`
- * instead would pin only the server, and would need the package epoch, which differs between vendors.
+ * Returns apt preferences that pin the server and its tools to one major version. `apt install name=version` is not
+ * used, because it would pin only the server. It would also need the package epoch, which differs between vendors.
  */
 export function aptPreferences(vendor: Options["vendor"], version: string): string {
   const { server, tools } = vendors[vendor];
@@ -41,27 +41,29 @@ export const packagePrefixes = ["redis", "valkey"];
 
 export const port = 6379;
 export const busPort = 16379;
-/** The data directory, relative to the volume's root, where the marker file also is. */
+/** The name of the Redis data directory, relative to the root of the member's volume. */
 export const dataDirectory = "redis";
 export const dataPath = `${mountPoint}/${dataDirectory}`;
 /**
- * The cluster state file, relative to the data directory. It has its own directory, which `xfs_io` marks for
- * synchronous writes. Redis syncs this file only for critical changes such as votes. A power loss after any other save
- * can leave it empty or truncated on XFS, and the server then fails to start with "corrupted cluster config file"
- * (Redis: `cluster.c`, clusterSaveConfig; kernel: xfs, `inherit_sync`).
+ * The path of `nodes.conf`, relative to the data directory. The file has its own directory, which `xfs_io` marks for
+ * synchronous writes.
+ *
+ * Redis itself syncs the file only after critical changes, such as votes. On XFS, a power loss after any other save can
+ * leave the file empty or truncated. The server then fails to start with "corrupted cluster config file" (Redis:
+ * `cluster.c`, clusterSaveConfig; kernel: xfs, `inherit_sync`).
  */
 export const nodesFile = "cluster/nodes.conf";
 export const configDirectory = "/etc/datastores/redis";
 export const configFile = `${configDirectory}/server.conf`;
 /**
- * The file that holds the header of the running server's configuration: its startup settings, and the live changes
- * since.
+ * The file that records which settings the running server uses, in the format of `renderConfigHeader`. It is written at
+ * each start, and updated when settings are changed at runtime.
  */
 export const runningHeaderFile = "/run/datastores/options";
 
 /**
- * Returns the file or directory that holds a member's keys, relative to the data directory. A primary that started
- * without it would make its replicas discard their data.
+ * Returns the file or directory that holds a member's keys, relative to the data directory. The systemd unit checks for
+ * it before a start, because a primary that started empty would make its replicas discard their data.
  */
 export const dataFile = ({ persistence }: Pick<Options, "persistence">): string =>
   persistence === "snapshots" ? "dump.rdb" : "appendonlydir";
@@ -69,8 +71,8 @@ export const dataFile = ({ persistence }: Pick<Options, "persistence">): string 
 export const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
 /**
- * Returns the provider's administrator account and the replication account. Both passwords are derived from the CA's
- * private key, which no guest has.
+ * Returns the two ACL accounts that this package uses itself: one for administration and one for replication. Both
+ * passwords are derived from the private key of the certificate authority, which is never copied to a member.
  */
 export const internalAccounts = (authority: Pick<Authority, "key">) => {
   const password = (name: string) => Buffer.from(hkdfSync("sha256", authority.key, "", name, 24)).toString("base64url");
@@ -80,15 +82,18 @@ export const internalAccounts = (authority: Pick<Authority, "key">) => {
   };
 };
 
-/** Returns the internal accounts of each CA whose private key is known, starting with the signing CA. */
+/**
+ * Returns the administrator and replication accounts for each certificate authority (CA) whose private key is known.
+ * The accounts of the CA that currently signs certificates come first.
+ */
 export const accountsPerAuthority = (authority: Authority) =>
   listAuthorities(authority)
     .filter(({ key }) => key !== "")
     .map(internalAccounts);
 
 /**
- * The settings that cannot change while the server runs (Redis 7.0 and Valkey 8.1: `config.c`, IMMUTABLE_CONFIG).
- * `applyLiveSettings` detects any others from the server's reply.
+ * The settings that cannot change while the server runs (Redis 7.0 and Valkey 8.1: `config.c`, IMMUTABLE_CONFIG). If
+ * this list misses one, `applyLiveSettings` detects that from the `CONFIG SET` error.
  */
 const immutableSettings = [
   "always-show-logo",
@@ -142,9 +147,12 @@ export function serverSettings({ configuration, persistence, maxMemory }: Option
 export const headerLineCount = 3;
 
 /**
- * Returns the first lines of the configuration file: a hash of everything that needs a restart, the names of the live
- * settings, and a hash of their values. The names reveal a removed setting, which returns to its default only at a
- * restart.
+ * Returns the three comment lines at the top of the configuration file, which are used to detect changed settings:
+ *
+ * 1. A hash of everything that needs a restart.
+ * 2. The names of the settings that can change at runtime. They reveal a removed setting, which returns to its default
+ *    only at a restart.
+ * 3. A hash of the values of those settings.
  */
 export function configHeader(options: Options): string {
   const { live, fixed } = serverSettings(options);
@@ -156,7 +164,7 @@ export function configHeader(options: Options): string {
 
 const triggers = ["restartTrigger", "upgradeTrigger"] as const;
 
-/** Lists the changed settings for a step's note, and says whether each applies live or at a restart. */
+/** Lists the changed settings for display in a plan. Each is labelled as applied "live" or "at a restart". */
 export function describeSettingChanges(was: Options, wanted: Options): string {
   const [before, after] = [serverSettings(was), serverSettings(wanted)];
   const live = differingKeys(before.live, after.live).map(
@@ -169,7 +177,10 @@ export function describeSettingChanges(was: Options, wanted: Options): string {
     .join(", ");
 }
 
-/** Returns the header that describes a running server after it has received all desired live settings. */
+/**
+ * Returns the new content of `runningSettingsFile` after the desired runtime settings have been applied with `CONFIG
+ * SET`. `running` is the file's current content. If a restart is pending, the result still shows that.
+ */
 export function headerAfterLiveUpdate(options: Options, running: string): string {
   if (needsNoRestart(options, running)) return configHeader(options);
   const [started, wanted] = [running, configHeader(options)].map((text) => text.split("\n"));
@@ -177,15 +188,18 @@ export function headerAfterLiveUpdate(options: Options, running: string): string
 }
 
 /**
- * Changes a running server's header so that it shows a pending restart. Used when the server rejects a setting as
- * immutable.
+ * Returns the content of `runningSettingsFile`, changed so that the server appears to need a restart. Used when `CONFIG
+ * SET` rejects a setting as immutable.
  */
 export const markRestartPending = (running: string): string => running.replace(/^# fixed .*$/m, "# fixed none");
 
 /** Formats a setting as it appears in the configuration file. */
 export const settingLine = (name: string, value: string): string => `\n${name} ${escapeRedisValue(value)}\n`;
 
-/** Returns whether a server that started with this header can reach the desired settings without a restart. */
+/**
+ * Returns whether a running server can get the desired settings without a restart. `started` is the header of the
+ * configuration that the server runs with (see `renderConfigHeader`).
+ */
 export function needsNoRestart(options: Options, started: string): boolean {
   const [fixed = "", live = ""] = started.split("\n");
   const [wantedFixed, wantedLive = ""] = configHeader(options).split("\n");
@@ -197,8 +211,8 @@ export function needsNoRestart(options: Options, started: string): boolean {
 const passwordHashes = (passwords: string[]): string => passwords.map((password) => `#${sha256(password)}`).join(" ");
 
 /**
- * Returns the ACL rules of each user, in the format of `ACL SETUSER` and the configuration file. The internal accounts
- * accept one password per trusted CA.
+ * Returns the ACL rules of each user, in the format of `ACL SETUSER` and the configuration file. The administrator and
+ * replication users accept one password per certificate authority, so that they keep working during a CA rotation.
  */
 export const aclUsers = (
   passwords: Passwords,
@@ -224,15 +238,18 @@ const userRules = (passwords: Passwords, permissions: string): string =>
 const defaultUserLine = (client: string): string => `user default ${client}\n`;
 
 /**
- * Returns the configuration line that defines the client user. It is observed and updated separately from the rest of
- * the file.
+ * Returns the ACL line of the configuration file that defines `default`, the user that clients log in as. This line is
+ * checked and updated separately from the rest of the file.
  */
 export const clientUserLine = (passwords: Passwords, options: ClientOptions = {}): string =>
   defaultUserLine(clientUserRules(passwords, options));
-/** Returns every client user line that counts as up to date, starting with the one that this version writes. */
+/**
+ * Returns every ACL line for the clients' user that needs no update. The first is the line that this version of the
+ * package writes. A second line, if present, is what earlier versions wrote.
+ */
 export const acceptedClientUserLines = (passwords: Passwords, options: ClientOptions = {}): string[] =>
   acceptedClientPermissions(options).map((permissions) => defaultUserLine(userRules(passwords, permissions)));
-/** Returns whether a checksum belongs to a client user line that counts as up to date. */
+/** Returns whether `checksum` is the SHA-256 hash of an up-to-date ACL line for the clients' user. */
 export const isAcceptedClientLineHash = (
   checksum: string | undefined,
   passwords: Passwords,

@@ -2,19 +2,20 @@ import { configFile } from "./configuration";
 import { canonicalSettingName, normalizeSettingValue, type Options } from "../options";
 
 /**
- * The file that the server starts with. It sets the memory-based limits, then includes the configuration file, which
- * may override them.
+ * The configuration file that is passed to the server at startup. It sets the replication limits that depend on the
+ * host's memory. It then includes the main configuration file, which may override them.
  */
 export const startupConfigFile = "/run/datastores/server.conf";
 
 /**
- * Returns the default settings that depend on the host's memory. `share` divides the memory in KiB by `divisor`, and
- * returns at least `minimum`.
+ * Returns this package's default settings, most of which scale with the host's memory. The `share` callback must return
+ * the memory in KiB divided by `divisor`, but at least `minimum`.
  *
- * A primary buffers all writes while a replica loads a full sync. By default it disconnects the replica at 64 MiB, so a
- * sync that takes minutes restarts forever. These settings allow an eighth of the memory for that buffer, and a larger
- * backlog for short disconnections. The replication timeout grows with the memory, as the pauses in a full sync do.
- * Lazy flushing keeps FLUSHALL from blocking other clients.
+ * - A primary buffers all writes while a replica loads a full sync. With Redis's default limit of 64 MiB, a sync that
+ *   takes minutes restarts forever. The limit is therefore raised to an eighth of the memory.
+ * - A larger backlog lets a replica resume after a short disconnection.
+ * - The replication timeout grows with the memory, because the pauses in a full sync do too.
+ * - Lazy flushing keeps FLUSHALL from blocking other clients.
  */
 const limitSettings = (share: (divisor: number, minimum: number) => string): Record<string, string> => ({
   "client-output-buffer-limit": `replica ${share(8, 256 * 1024)}kb 0 0`,
@@ -25,8 +26,8 @@ const limitSettings = (share: (divisor: number, minimum: number) => string): Rec
 });
 
 /**
- * Returns the memory-based limits to apply to a running server, except those that the user has set. `memory` is the
- * host's memory in bytes, as the server reports it.
+ * Returns the replication limits for a running server, sized from the host's memory. Settings that the user has set in
+ * `configuration` are left out. `memory` is in bytes, as `INFO` reports it.
  */
 export function memoryBasedLimits(
   memory: string | undefined,
@@ -46,8 +47,8 @@ export function memoryBasedLimits(
 }
 
 /**
- * Returns shell commands that write the server's startup file. They run at each start, because the host may have been
- * resized. They make the file readable, because the server runs as another user and the unit creates private files.
+ * Returns shell commands that write `startupConfigFile`. The commands run at each start, because a resize may have
+ * changed the host's memory.
  */
 export function writeStartupConfigScript({ persistence }: Pick<Options, "persistence">): string {
   const settings = {
@@ -60,6 +61,7 @@ export function writeStartupConfigScript({ persistence }: Pick<Options, "persist
   return [
     "read -r name kib unit </proc/meminfo",
     `{ ${echoes}} >${startupConfigFile}`,
+    // The unit creates private files, but the server runs as another user and must read this one.
     `chmod 755 ${startupConfigFile.replace(/\/[^/]+$/, "")}`,
     `chmod 644 ${startupConfigFile}`,
   ].join("; ");

@@ -5,8 +5,8 @@ import { runWriteCommands, type Command, type RedisContext } from "../cluster/cl
 import { markRestartPending, configFile, runningHeaderFile, settingLine, serverSettings } from "./configuration";
 
 /**
- * The settings whose values are lists. A file may separate their items with several spaces, but `CONFIG SET` allows
- * only one.
+ * The settings whose values are space-separated lists. redis.conf allows several spaces between the items, but `CONFIG
+ * SET` allows only one.
  */
 const listSettings = [
   "save",
@@ -16,8 +16,8 @@ const listSettings = [
 ];
 
 /**
- * The `CONFIG SET` errors for a setting that is valid only in the file, and for an immutable setting (Redis 7.0 and
- * 8.0, Valkey 8.1).
+ * Patterns for the two errors with which `CONFIG SET` rejects a setting (Redis 7.0 and 8.0, Valkey 8.1). The first
+ * matches a setting that is valid only in redis.conf. The second matches an immutable setting.
  */
 const rejectionPatterns = [
   /Unknown option or number of arguments for CONFIG SET - '([^']+)'/,
@@ -25,9 +25,11 @@ const rejectionPatterns = [
 ];
 
 /**
- * Runs the given commands on a server and applies every setting that it accepts at runtime. Rejected settings are
- * dropped, and the rest is retried. A file-only setting exists just for backward compatibility, so it is ignored. If an
- * immutable setting has changed, the server is marked so that the next observation shows a pending restart.
+ * Runs `commands` on a server, then applies the desired runtime settings with `CONFIG SET`. If the server rejects a
+ * setting for one of these reasons, the call is retried without that setting:
+ *
+ * - The setting is valid only in redis.conf. Such settings exist just for backward compatibility, so it is ignored.
+ * - The setting is immutable. If its value has changed, the server is marked as needing a restart.
  */
 export async function applyLiveSettings(
   { authority, spec: { options } }: Pick<RedisContext, "authority" | "spec">,

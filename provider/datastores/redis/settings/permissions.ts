@@ -4,8 +4,8 @@ const allowSubcommands = (container: string, commands: string[]): string[] =>
   commands.map((command) => `+${container}|${command}`);
 
 /**
- * The client permissions that earlier versions of this package set. An existing cluster keeps them until its next
- * change.
+ * The ACL permissions that earlier versions of this package gave to clients. An existing cluster keeps them until
+ * `pulumi up` next changes something in it.
  */
 const legacyPermissions = [
   "~*",
@@ -27,10 +27,11 @@ const legacyPermissions = [
 ];
 
 /**
- * The default client permissions: all commands on keys, and read-only commands about servers and clients. Commands that
- * stop, reconfigure or flush the cluster, or reveal its secrets, are excluded. `CONFIG GET` would reveal the
- * replication password, and no ACL rule can hide a single setting. Slow commands such as `KEYS` are allowed, because
- * other permitted commands can block a server just as long.
+ * The default ACL permissions of clients: all commands on keys, and read-only commands about servers and clients.
+ *
+ * - Commands that stop, reconfigure or flush the cluster, or reveal its secrets, are denied.
+ * - `CONFIG GET` is denied, because it would reveal the replication password. No ACL rule can hide a single setting.
+ * - Slow commands such as `KEYS` are allowed, because other permitted commands can block a server just as long.
  */
 const defaultPermissions = [
   ...legacyPermissions,
@@ -53,20 +54,20 @@ const customPermissions = ({ clientCommands: { allow = [], refuse = [] } = {} }:
   ...refuse.map((command) => `-${command.toLowerCase()}`),
 ];
 
-/** Returns the permissions of the client user, in the format of `ACL SETUSER`. */
+/** Returns the permissions of the ACL user that clients log in as, in the format of `ACL SETUSER`. */
 export const clientPermissions = (options: ClientOptions): string =>
   [...defaultPermissions, ...customPermissions(options)].join(" ");
 
 /**
- * Returns every set of client permissions that counts as up to date. The legacy set counts if `clientCommands` is not
- * given.
+ * Returns every set of ACL permissions for clients that needs no update. If the user has not set `clientCommands`, the
+ * defaults of earlier versions of this package are accepted too.
  */
 export const acceptedClientPermissions = (options: ClientOptions): string[] =>
   options.clientCommands === undefined
     ? [clientPermissions(options), legacyPermissions.join(" ")]
     : [clientPermissions(options)];
 
-/** Describes a change of `clientCommands` for a step's note. Returns undefined if there is none. */
+/** Describes a change of the `clientCommands` argument for display in a plan. Returns undefined if it is unchanged. */
 export function describePermissionChange(was: ClientOptions, wanted: ClientOptions): string | undefined {
   if (JSON.stringify(was.clientCommands) === JSON.stringify(wanted.clientCommands)) return undefined;
   return `client commands: ${customPermissions(wanted).join(" ") || "defaults"}`;

@@ -3,8 +3,8 @@ import type { Software } from "../../../planning/versions";
 import { checkSettingNames, readKnownSettings, type UnknownSetting } from "../../../member/knownSettings";
 
 /**
- * Returns the settings that the desired server version may not know. Redis ignores case in names, but accepts no other
- * variation.
+ * Returns the setting names that the desired server version may not recognize. Names are compared without regard to
+ * case, as Redis does. Any other difference in spelling makes a name unknown.
  */
 export const unknownSettings = (settings: string[], wanted: Software): UnknownSetting[] =>
   checkSettingNames(

@@ -28,8 +28,8 @@ export const moveProgramFiles = (): Record<string, string> => ({
 });
 
 /**
- * Returns the JSON input of the move program: the credentials, the addresses of the source, target and other members,
- * and the slots.
+ * Returns the JSON input for the Python program that migrates slots. It holds the credentials, the slots, and the
+ * addresses of the source shard, the target shard and the other members.
  */
 export function buildMoveInput(
   cluster: RedisContext,
@@ -53,9 +53,11 @@ export function buildMoveInput(
 }
 
 /**
- * Moves slots from this member to another. The move runs in its own systemd unit, so it survives a lost SSH connection
- * and the next run can find it. It runs on a member of a third shard if there is one. It then survives a failure of the
- * source or the target, and can reunite keys that are split between them.
+ * Migrates slots from this member to another.
+ *
+ * The migration runs in its own systemd unit, so it survives a lost SSH connection and the next run can find it. The
+ * unit runs on a member of a third shard, if there is one. That way the migration survives a failure of the source or
+ * the target, and can still finish a half-migrated slot.
  */
 export const moveSlots: ActionHandler = async (cluster, member, { to = "", argument = "" }) => {
   const slots = parseSlots(argument);
@@ -78,8 +80,8 @@ export const moveSlots: ActionHandler = async (cluster, member, { to = "", argum
 };
 
 /**
- * Starts the move program in its own systemd unit. `input` contains passwords, so its file is deleted when the unit
- * ends.
+ * Starts the slot migration program in its own systemd unit. `input` contains passwords, so the file that holds it is
+ * deleted when the unit ends.
  */
 async function startMoveUnit(guest: Guest, input: string): Promise<void> {
   const file = `/run/${unit}.json`;
@@ -99,8 +101,8 @@ const lastJournalLine = async (guest: Guest): Promise<string> =>
   (await guest.probe(sh`journalctl -q -o cat -n 1 -u ${unit}`)).trim();
 
 /**
- * Parses a progress line of the move program. Progress extends the timeout, because a move's duration depends on the
- * number of keys.
+ * Parses the numbers of migrated slots and keys from a log line of the slot migration program. The wait for a migration
+ * continues while these numbers grow, because its duration depends on the number of keys.
  */
 export function parseMoveProgress(line: string): Progress {
   const [, slots, keys] = /^(\d+) of \d+ slots, (\d+) keys/.exec(line) ?? [];
@@ -119,10 +121,11 @@ const waitForMoveUnit = (guest: Guest, description: string): Promise<void> =>
   );
 
 /**
- * Waits for any move that an earlier run started. Two concurrent moves would take each other's slots, and a member that
- * left during a move would take the received keys with it. The move may be running on a member whose database is down.
+ * Waits until any slot migration that an earlier run started has ended. Two concurrent migrations would take each
+ * other's slots. Removing a member during a migration would lose the keys that it had received.
  */
 export async function waitForEarlierMove(cluster: RedisContext): Promise<void> {
+  // Check every host, because the migration program may be running on a member whose Redis server is down.
   for (const name of allMemberNames(cluster)) {
     const guest = await cluster.guest(name).catch(() => undefined);
     if (guest && (await isMoveRunning(guest))) await waitForMoveUnit(guest, "an earlier run's slot move to finish");
@@ -130,8 +133,8 @@ export async function waitForEarlierMove(cluster: RedisContext): Promise<void> {
 }
 
 /**
- * Returns the error for a failed move, given the end of its journal. A refusal from the program includes its own
- * remedy.
+ * Returns the error for a failed slot migration, given the last lines of its journal. If the migration program logged a
+ * refusal, the result is a `Refused` error with the program's own advice.
  */
 export function parseMoveFailure(journal: string, description: string): Error {
   const lines = journal.trim().split("\n");

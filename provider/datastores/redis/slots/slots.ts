@@ -91,9 +91,8 @@ export interface Move<Shard> {
 const tolerance = 0.02;
 
 /**
- * Returns the moves that give each shard in `wanted` an equal share and empty all others, moving as few slots as
- * possible. Returns none if the shares are already within the tolerance. The largest source goes first, so that each
- * target needs few moves.
+ * Returns the slot migrations that give each shard in `wanted` an equal share, and leave other shards without slots. As
+ * few slots as possible are migrated. The result is empty if the shares are already within `tolerance`.
  */
 export function planRebalance<Shard>(owned: ReadonlyMap<Shard, Slots>, wanted: readonly Shard[]): Move<Shard>[] {
   const slotsOf = (shard: Shard) => owned.get(shard) ?? [];
@@ -109,6 +108,7 @@ export function planRebalance<Shard>(owned: ReadonlyMap<Shard, Slots>, wanted: r
   const target = new Map(
     largestFirst.map((shard, index) => [shard, Math.floor(share) + (index < slotCount % wanted.length ? 1 : 0)]),
   );
+  // The largest surplus goes first, so that each target needs few migrations.
   const surpluses = [...leaving, ...largestFirst]
     .map((shard) => ({
       shard,

@@ -17,9 +17,9 @@ end
 return held`;
 
 /**
- * Returns the slots in which a primary has keys although another node owns them. An interrupted move left these keys,
- * and clients cannot find them. If both shards have failed over since, no member reports the slot as migrating any
- * more.
+ * Returns the slots in which a primary has keys although another node owns the slot. An interrupted slot migration
+ * leaves such keys, and clients cannot find them. `CLUSTER NODES` is not enough to detect this: after both shards have
+ * failed over, it no longer shows the slot as migrating.
  */
 export async function findStraySlots(guest: Guest, authority: Authority, { of, slots }: Node): Promise<number[]> {
   if (of !== undefined) return [];
