@@ -59,7 +59,7 @@ const membersFormOneCluster: Rule = ({ counted }) => {
   return new Refused(
     "cannot change the cluster while some members do not know all slot owners",
     `not every member knows ${unknownOwners.join(", ")}: ${describeMembers(counted)}`,
-    "the members may still be connecting, so run `pulumi up` again. If the error stays, there are two separate clusters: choose the one to keep, then stop the other's servers and move their data aside",
+    "the members may still be connecting, so run `pulumi up` again. If the error persists, the members form two separate clusters. Stop the servers of the cluster that you do not want, and move their data aside",
   );
 };
 
@@ -94,8 +94,8 @@ const noUnmanagedNodeIsRunning: Rule = ({ counted, forgotten }) => {
     "cannot change a cluster that contains a running node which is not one of its members",
     describeMembers(witnesses),
     forgotten.length > 0
-      ? `a forgotten member may still be running. Power off ${forgotten.join(", ")}, then run \`pulumi up\` again`
-      : `if an interrupted run added members, restore that run's arguments and complete \`pulumi up\` before changing them. Otherwise find the node's ID with ${cliCommand(witness, "CLUSTER NODES")}, and make every member forget it within one minute, as in ${cliCommand(witness, "CLUSTER FORGET ID")}`,
+      ? `a member listed in \`forget\` may still be running. Power off ${forgotten.join(", ")}, then run \`pulumi up\` again`
+      : `if an interrupted run added members, restore that run's arguments and let \`pulumi up\` finish first. Otherwise remove the node. Find its ID with ${cliCommand(witness, "CLUSTER NODES")}. Then run ${cliCommand(witness, "CLUSTER FORGET ID")}, and repeat that for every other member within one minute`,
   );
 };
 
@@ -200,7 +200,7 @@ function describeSwitchover(primary: string, peers: Statuses): string {
     return `no replica is in sync. Wait until ${namesOf(peers).join(" or ")} has reconnected, then run \`pulumi refresh\``;
   if (candidates === "")
     return `no replica has all data on disk. Wait until ${namesOf(linked).join(" or ")} has saved its data, then run \`pulumi refresh\``;
-  return `remove \`replace\` and change \`restartTrigger\`, which promotes a replica in each shard, then replace ${primary}. If ${candidates} must be replaced too, do that first. If the primary's server is broken, run \`openstack server stop ${primary}\`, wait for the failover, and run \`pulumi refresh\``;
+  return `remove \`replace\` and change \`restartTrigger\`. The rolling restart promotes a replica in each shard, and you can then replace ${primary}. If ${candidates} must be replaced too, replace it before the restart. If the primary's server is broken, run \`openstack server stop ${primary}\`, wait for the failover, and run \`pulumi refresh\``;
 }
 
 /** Refuses to replace a member's server while another member of the same shard has data that are not on disk yet. */
@@ -242,7 +242,7 @@ export function checkTargetMemory(
   return new Refused(
     "cannot move keys to a member that lacks the memory for them",
     overLimit.join("; "),
-    "keep more shards. Or raise `maxMemory` first, in a separate `pulumi up`. Or create a new cluster with a larger flavor",
+    "keep more shards, or first give the members more memory (`maxMemory` or `flavor`) in a separate `pulumi up`",
   );
 }
 

@@ -245,7 +245,7 @@ describe("a Redis member whose server and volume are replaced", () => {
     );
     match(
       message,
-      /remove `replace` and change `restartTrigger`.*If sessions-1-2 must be replaced too, do that first.*`openstack server stop sessions-1-1`/,
+      /remove `replace` and change `restartTrigger`.*If sessions-1-2 must be replaced too, replace it before the restart.*`openstack server stop sessions-1-1`/,
     );
     const swapped = { ...ran, "sessions-1-1": ran["sessions-1-2"], "sessions-1-2": ran["sessions-1-1"] } as typeof ran;
     deepEqual(planned("sessions-1-1", swapped).refused, undefined);
