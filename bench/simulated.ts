@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import { Server, type ServerChannel } from "ssh2";
 import { newKey } from "../test/provider/guest/sshd";
 import { answer } from "../test/support/machine";
@@ -24,6 +23,19 @@ class Simulated {
     return this.installedAt === undefined ? "none" : Date.now() < this.installedAt ? "running" : "done";
   }
 
+  /** Returns the installed version, the options file and the CA bundle, as the provider observes them. */
+  private software(): string {
+    const fileNamed = (name: string) => Object.entries(this.files).find(([path]) => path.endsWith(name))?.[1] ?? "";
+    const options = fileNamed("/99-datastore.cnf");
+    return [
+      `version=${this.installation() === "done" ? version : ""}`,
+      "guarded=yes",
+      `options=${Buffer.from(options).toString("base64")}`,
+      `bundle=${Buffer.from(fileNamed("/ca.pem")).toString("base64")}`,
+      `record=${/^# Certificates of the authority (.*)/m.exec(options)?.[1] ?? ""}`,
+    ].join("\n");
+  }
+
   /** Returns the standard output of a provider command, which it recognizes by substrings. */
   answer(command: string, stdin: string): string {
     const has = (...words: string[]) => words.every((word) => command.includes(word));
@@ -42,16 +54,14 @@ class Simulated {
       return this.mounted
         ? `TYPE=xfs\nUUID=${this.uuid}\nmounted=yes\nfiles=0\n${marker && `marker=${marker}`}\n---\n`
         : "disk=blank\n";
-    else if (has("grep -q ^ii")) return this.installation() === "done" ? "" : "mariadb-server\n";
-    else if (has('echo "version='))
-      return `version=${this.installation() === "done" ? version : ""}\nguarded=yes\noptions=${sha256(written("/etc/mysql/mariadb.conf.d/99-datastore.cnf"))}\n`;
+    else if (has("for name in", "dpkg-query")) return this.installation() === "done" ? "" : "mariadb-server\n";
+    else if (has('echo "version=')) return this.software();
     else if (has("dpkg-query -W")) return `${version}\n`;
     return has("new=$(mktemp") ? "changed\n" : "";
   }
 }
 
 const version = "1:10.11.14-0+deb12u2";
-const sha256 = (text: string) => createHash("sha256").update(text).digest("hex");
 
 function serve(guest: Simulated, command: string, channel: ServerChannel): void {
   let stdin = "";
