@@ -124,10 +124,10 @@ const importRules = [
     ],
   },
   {
-    place: ["requirements", "asked", "quota", "supply"].map((file) => `provider/preview/${file}.ts`),
+    place: ["requirements", "clusterRequest", "quota", "cloudResources"].map((file) => `provider/preview/${file}.ts`),
     forbidden: [
       evaluatesOnly("requirement checks do no I/O", [
-        ...["./asked", "./before", "./memory", "./quota", "./refusals", "./supply"],
+        ...["./clusterRequest", "./earlyChecks", "./memory", "./quota", "./refusals", "./cloudResources"],
         ...["../document/servers", "../document/volumes", "../document/unknowns"],
       ]),
     ],

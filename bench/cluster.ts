@@ -2,7 +2,7 @@ import { deepEqual } from "node:assert/strict";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import execa from "execa";
-import { connect, type Connection } from "../provider/guest/ssh";
+import { connectToGuest, type Connection } from "../provider/guest/ssh";
 import { renderOptionsFile } from "../provider/datastores/galera/settings/configuration";
 import type { Stack } from "../demo/stack";
 import type { Engine } from "../tools/engine";
@@ -74,7 +74,7 @@ async function measureOnce(kind: Variant, stack: Stack, folder: string): Promise
   }
   const connections = await Promise.all(
     addresses.map((address, index) =>
-      connect(
+      connectToGuest(
         { name: names[index]!, address },
         {
           run: "",

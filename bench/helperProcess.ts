@@ -1,6 +1,6 @@
 import { fork, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { eventually } from "../provider/eventually";
+import { waitUntil } from "../provider/waiting";
 import { startInterruptible } from "./interruption";
 
 /**
@@ -31,7 +31,7 @@ export class HelperProcess {
   /** Waits until the process has sent a field. Throws if it or one of its dependencies ends first. */
   async waitFor<T>(field: string, seconds: number, dependencies: HelperProcess[] = []): Promise<T> {
     const missing = `${this.description} to send "${field}"`;
-    await eventually(missing, { seconds, every: 100 }, async () => {
+    await waitUntil(missing, { seconds, every: 100 }, async () => {
       if (field in this.received) return true;
       for (const each of [this, ...dependencies])
         if (!each.isRunning())

@@ -6,7 +6,7 @@ const { galera } = require("../dist/provider/datastores/galera");
 const { acquireLeases } = require("../dist/provider/guest/lease");
 const { memberNamesOf } = require("../dist/provider/planning/spec");
 const { connectToCluster } = require("../dist/provider/run/connect");
-const { reconcile } = require("../dist/provider/run/reconcile");
+const { reconcileCluster } = require("../dist/provider/run/reconcile");
 
 async function run({ members, privateKey, steps }) {
   const began = Date.now();
@@ -37,7 +37,7 @@ async function run({ members, privateKey, steps }) {
   const held = await acquireLeases(all, cluster.run, "bench");
   mark("lease");
   const plan = (spec, seen) => galera.plan(spec, seen).filter((step) => steps.includes(step.do));
-  await reconcile({ ...galera, plan }, cluster, { steps: [], resuming: false }, (line) => {
+  await reconcileCluster({ ...galera, plan }, cluster, { steps: [], resuming: false }, (line) => {
     const [, step] = /^step \d+\/\d+ (\w+) .*: done in /.exec(line) ?? [];
     if (step) mark(step);
     else if (line.startsWith("step 1/")) mark("observe and preflight");

@@ -4,7 +4,7 @@ import { Refused } from "../provider/errors";
 import type { Guest } from "../provider/guest/guest";
 import { acquireLeases } from "../provider/guest/lease";
 import type { Outputs } from "../provider/document/inputs";
-import { findClusterOfMember, connectToCluster } from "./stack";
+import { findClusterOfMember, connectToStoredCluster } from "./stack";
 
 type Logger = (line: string) => void;
 
@@ -50,10 +50,10 @@ async function withMemberLease<Result>(
   clusters: Outputs[],
   member: string,
   log: Logger,
-  action: (connection: ReturnType<typeof connectToCluster>, guest: Guest) => Promise<Result>,
+  action: (connection: ReturnType<typeof connectToStoredCluster>, guest: Guest) => Promise<Result>,
 ): Promise<Result> {
   const state = findClusterOfMember(clusters, member);
-  const connection = connectToCluster(state, log);
+  const connection = connectToStoredCluster(state, log);
   try {
     const guest = await connection.guests.reach(member);
     const memberLease = await acquireLeases(

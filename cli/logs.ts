@@ -2,9 +2,9 @@ import type { Writable } from "node:stream";
 import { datastoreByName } from "../provider/datastores";
 import { sh } from "../provider/guest/shell";
 import type { Outputs } from "../provider/document/inputs";
-import { findClusterOfMember, connectToCluster } from "./stack";
+import { findClusterOfMember, connectToStoredCluster } from "./stack";
 
-export interface JournalOptions {
+export interface PrintLogsOptions {
   /** The number of most recent lines to print. */
   lines: number;
   /** Whether to keep printing new lines until Ctrl-C. */
@@ -13,14 +13,14 @@ export interface JournalOptions {
 }
 
 /** Prints the systemd journal of a member's database. Returns true if the user stopped it with Ctrl-C. */
-export async function printJournal(
+export async function printDatabaseLogs(
   clusters: Outputs[],
   member: string,
-  { lines, follow, to }: JournalOptions,
+  { lines, follow, to }: PrintLogsOptions,
   log: (line: string) => void,
 ): Promise<boolean> {
   const state = findClusterOfMember(clusters, member);
-  const { guests, cluster } = connectToCluster(state, log);
+  const { guests, cluster } = connectToStoredCluster(state, log);
   const controller = new AbortController();
   const abort = () => controller.abort();
   try {

@@ -3,11 +3,11 @@ import type { Readable, Writable } from "node:stream";
 import { Command, CommanderError, InvalidArgumentError } from "commander";
 import { errorMessage } from "../provider/errors";
 import { runStatement, streamStatements } from "./client";
-import { printJournal, type JournalOptions } from "./logs";
+import { printDatabaseLogs, type PrintLogsOptions } from "./logs";
 import { readClusters, type StackLocation } from "./stack";
 import { inspectCluster } from "./status";
 import { formatClusterStatus } from "./statusText";
-import { unlock } from "./unlock";
+import { inspectOrReleaseLocks } from "./unlock";
 
 /** The program's standard streams. Results go to `out`; progress and errors go to `error`. */
 export interface Terminal {
@@ -94,9 +94,11 @@ function addLogs(context: CommandContext): void {
     .option("--lines <number>", "number of most recent lines to print", parseCount, 50)
     .option("--follow", "keep printing new lines until Ctrl-C")
     .addHelpText("after", logsHelp)
-    .action(async (member: string, { lines, follow, ...where }: StackLocation & Omit<JournalOptions, "to">) => {
+    .action(async (member: string, { lines, follow, ...where }: StackLocation & Omit<PrintLogsOptions, "to">) => {
       const states = await readClusters(where);
-      context.code = (await printJournal(states, member, { lines, follow, to: out }, log)) ? interruptedExitCode : 0;
+      context.code = (await printDatabaseLogs(states, member, { lines, follow, to: out }, log))
+        ? interruptedExitCode
+        : 0;
     });
 }
 
@@ -123,7 +125,7 @@ function addUnlock(context: CommandContext): void {
     .addHelpText("after", unlockHelp)
     .action(async (cluster: string, { force = false, ...where }: StackLocation & { force?: boolean }) => {
       const [state] = await readClusters(where, cluster);
-      const { lines, free } = await unlock(state!, force, where, log);
+      const { lines, free } = await inspectOrReleaseLocks(state!, force, where, log);
       print(lines.join("\n"));
       context.code = free ? 0 : 1;
     });

@@ -1,9 +1,15 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { outputsSchema, parseOrThrow, type Outputs } from "../provider/document/inputs";
-import { afterInterruption, entriesOf, interruptedRuns, journalIdOf, type Journal } from "../provider/document/journal";
-import { connectToCluster as reach } from "../provider/run/connect";
-import { leavingMembersOf, memberNamesOf, type Member } from "../provider/planning/spec";
+import {
+  stateAfterInterruptedRuns,
+  allJournalEntries,
+  interruptedRuns,
+  journalIdOf,
+  type Journal,
+} from "../provider/document/journal";
+import { connectToCluster } from "../provider/run/connect";
+import { membersBeingRemoved, memberNamesOf, type Member } from "../provider/planning/spec";
 
 /** The `--cwd` and `--stack` options that select the stack. They are passed on to `pulumi`. */
 export interface StackLocation {
@@ -12,7 +18,7 @@ export interface StackLocation {
 }
 
 /** Returns the flags that select the same stack in another command. */
-export const stackFlags = ({ cwd, stack }: StackLocation): string[] =>
+export const stackSelectionFlags = ({ cwd, stack }: StackLocation): string[] =>
   Object.entries({ "--cwd": cwd, "--stack": stack }).flatMap(([flag, value]) => (value ? [flag, value] : []));
 
 const clusterType = "pulumi-nodejs:dynamic/datastores:Cluster";
@@ -52,24 +58,24 @@ export async function readClusters(where: StackLocation, clusterName?: string): 
  * added members, or changed SSH keys, flavors and images.
  */
 function withUnfinishedRuns(state: Outputs, journal: Journal): Outputs {
-  const runs = interruptedRuns(state, { unfinished: entriesOf(journal) });
+  const runs = interruptedRuns(state, { unfinished: allJournalEntries(journal) });
   if (runs.length === 0) return state;
   const failure = ["it was interrupted, or is still running"];
-  return { ...afterInterruption(state, runs, []), members: runs.at(-1)!.members, failure };
+  return { ...stateAfterInterruptedRuns(state, runs, []), members: runs.at(-1)!.members, failure };
 }
 
 /** Returns a cluster's members, including those that are still being removed. */
-export const membersIncludingLeaving = (state: Outputs): Member[] => [
+export const membersIncludingRemovals = (state: Outputs): Member[] => [
   ...state.members,
-  ...leavingMembersOf(state, state.known),
+  ...membersBeingRemoved(state, state.known),
 ];
 
 /** Returns the cluster that contains a member. Throws if there is none. */
 export function findClusterOfMember(clusters: Outputs[], member: string): Outputs {
-  const found = clusters.find((each) => memberNamesOf({ members: membersIncludingLeaving(each) }).includes(member));
+  const found = clusters.find((each) => memberNamesOf({ members: membersIncludingRemovals(each) }).includes(member));
   if (!found)
     throw new Error(
-      `cannot find member ${member} in the stack. Available members: ${memberNamesOf({ members: clusters.flatMap(membersIncludingLeaving) }).join(", ")}`,
+      `cannot find member ${member} in the stack. Available members: ${memberNamesOf({ members: clusters.flatMap(membersIncludingRemovals) }).join(", ")}`,
     );
   return found;
 }
@@ -78,9 +84,12 @@ export function findClusterOfMember(clusters: Outputs[], member: string): Output
 const connectTimeoutSeconds = 10;
 
 /** Sets up SSH access to a cluster's members from its stored state. The caller must close the returned `guests`. */
-export const connectToCluster = (state: Outputs, log: (line: string) => void): ReturnType<typeof reach> =>
-  reach(state, {
-    leaving: leavingMembersOf(state, state.known),
+export const connectToStoredCluster = (
+  state: Outputs,
+  log: (line: string) => void,
+): ReturnType<typeof connectToCluster> =>
+  connectToCluster(state, {
+    leaving: membersBeingRemoved(state, state.known),
     pins: state.pins,
     former: state.formerKeys,
     seconds: connectTimeoutSeconds,
@@ -91,7 +100,7 @@ export const connectToCluster = (state: Outputs, log: (line: string) => void): R
 async function exportResources(where: StackLocation): Promise<Resource[]> {
   const { stdout } = await promisify(execFile)(
     "pulumi",
-    ["stack", "export", "--show-secrets", "--non-interactive", ...stackFlags(where)],
+    ["stack", "export", "--show-secrets", "--non-interactive", ...stackSelectionFlags(where)],
     { maxBuffer: Infinity },
   ).catch((error: { code?: unknown; stderr?: string }) => {
     throw new Error(describeExportFailure(error));

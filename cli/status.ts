@@ -1,18 +1,18 @@
-import { desiredState } from "../provider/core/desired";
+import { buildDesiredState } from "../provider/core/desired";
 import { planCluster } from "../provider/core/plan";
 import { datastoreByName } from "../provider/datastores";
-import type { AnyDatastore, MemberReport } from "../provider/datastores/datastore";
+import type { AnyDatastore, MemberStatusRow } from "../provider/datastores/datastore";
 import type { RunContext } from "../provider/member/runContext";
 import { errorMessage, Refused, TimedOut } from "../provider/errors";
 import { readLeaseHolder } from "../provider/guest/lease";
 import { sh } from "../provider/guest/shell";
 import { mountPoint, readVolumeUsage } from "../provider/guest/volume";
 import type { SshAccess, Outputs } from "../provider/document/inputs";
-import { findPendingServerChanges, recordedServerSpecs } from "../provider/cloud/serverUpdater";
+import { findPendingServerChanges, storedFlavorsAndImages } from "../provider/cloud/serverUpdater";
 import { describeSteps } from "../provider/planning/step";
-import { observe } from "../provider/run/reconcile";
+import { observeAllMembers } from "../provider/run/reconcile";
 import { memberNamesOf, type Member } from "../provider/planning/spec";
-import { membersIncludingLeaving, stackFlags, connectToCluster, type StackLocation } from "./stack";
+import { membersIncludingRemovals, stackSelectionFlags, connectToStoredCluster, type StackLocation } from "./stack";
 
 /** `status` reports a problem when at least this fraction of a volume is in use. */
 const diskUsageThreshold = 0.9;
@@ -30,7 +30,7 @@ export interface ClusterStatus {
   plan: string[];
   /** The violations of `locality` and `availabilityZones` that the last run or refresh found. */
   warnings: string[];
-  wrong: Problem[];
+  wrong: HealthProblem[];
 }
 
 interface Disk {
@@ -52,7 +52,7 @@ export interface MemberStatus {
   version: string | null;
 }
 
-export interface Problem {
+export interface HealthProblem {
   /** The affected member, or null if the problem concerns the whole cluster. */
   member: string | null;
   what: string;
@@ -73,8 +73,8 @@ export async function inspectCluster(
   log: (line: string) => void,
 ): Promise<ClusterStatus> {
   const datastore = datastoreByName(state.datastore);
-  const members = membersIncludingLeaving(state);
-  const { guests, cluster } = connectToCluster(state, log);
+  const members = membersIncludingRemovals(state);
+  const { guests, cluster } = connectToStoredCluster(state, log);
   try {
     // Read the leases only after all connection attempts, so that they are current when the volumes are inspected.
     const connected = Promise.allSettled(members.map(({ name }) => cluster.guest(name)));
@@ -119,9 +119,9 @@ function clusterProblems(
   { lines, refused }: NextPlan,
   isBusy: boolean,
   where: StackLocation,
-): Problem[] {
-  const pulumi = (subcommand: string) => sh`pulumi ${[subcommand, ...stackFlags(where)]}`;
-  const wrong: Problem[] = [];
+): HealthProblem[] {
+  const pulumi = (subcommand: string) => sh`pulumi ${[subcommand, ...stackSelectionFlags(where)]}`;
+  const wrong: HealthProblem[] = [];
   if (status === "failed" && !isBusy) {
     const why = failure ? `: ${failure.join("; ")}` : "";
     wrong.push({ member: null, what: `the last \`pulumi up\` did not finish${why}`, next: pulumi("up") });
@@ -138,14 +138,16 @@ function clusterProblems(
 
 /** Returns the steps that the next `pulumi up` would perform, or the reason why it would be refused. */
 async function planNextRun(datastore: AnyDatastore, cluster: RunContext<unknown>, state: Outputs): Promise<NextPlan> {
-  const observed = await observe(datastore, cluster);
+  const observed = await observeAllMembers(datastore, cluster);
   const pending = findPendingServerChanges(
     memberNamesOf(state),
-    recordedServerSpecs(state.members, state),
+    storedFlavorsAndImages(state.members, state),
     state.servers,
   );
   try {
-    return { lines: describeSteps(planCluster(datastore, desiredState(cluster.spec, { pending }), observed).steps) };
+    return {
+      lines: describeSteps(planCluster(datastore, buildDesiredState(cluster.spec, { pending }), observed).steps),
+    };
   } catch (error) {
     if (error instanceof Refused) return { lines: [], refused: error.message };
     throw error;
@@ -163,7 +165,7 @@ interface InspectionContext {
 async function inspectMember(
   context: InspectionContext,
   member: Member,
-): Promise<{ status: MemberStatus; wrong: Problem[] }> {
+): Promise<{ status: MemberStatus; wrong: HealthProblem[] }> {
   const { datastore, cluster, state } = context;
   const { name, address, server } = member;
   const identity = { name, address, leaving: !memberNamesOf(state).includes(name) };
@@ -190,15 +192,15 @@ async function inspectMember(
 function memberProblems(
   { state, where }: InspectionContext,
   member: Member,
-  report: MemberReport,
+  report: MemberStatusRow,
   disk: Disk | null,
-): Problem[] {
+): HealthProblem[] {
   const { name, address } = member;
   const onMember = (command: string) => sshCommandLine(state.access, address, command);
-  const wrong: Problem[] = [];
+  const wrong: HealthProblem[] = [];
   if (report.wrong) {
     const { what, shownBy } = report.wrong;
-    const journal = sh`npx pulumi-openstack-datastores logs ${[name, ...stackFlags(where)]}`;
+    const journal = sh`npx pulumi-openstack-datastores logs ${[name, ...stackSelectionFlags(where)]}`;
     wrong.push({ member: name, what, next: shownBy ? onMember(shownBy) : journal });
   }
   if (disk && disk.used >= diskUsageThreshold * disk.size) {

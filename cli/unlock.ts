@@ -1,8 +1,13 @@
 import { errorMessage } from "../provider/errors";
-import { readLockHolder, forceUnlock, type LockingCommand, type LockHolder } from "../provider/guest/lockHolder";
+import {
+  readLockHolder,
+  forceUnlockGuest,
+  type CommandHoldingLock,
+  type LockHolder,
+} from "../provider/guest/lockHolder";
 import { sh } from "../provider/guest/shell";
 import type { Outputs } from "../provider/document/inputs";
-import { membersIncludingLeaving, stackFlags, connectToCluster, type StackLocation } from "./stack";
+import { membersIncludingRemovals, stackSelectionFlags, connectToStoredCluster, type StackLocation } from "./stack";
 import { stripControlCharacters } from "./statusText";
 
 export interface UnlockResult {
@@ -13,19 +18,19 @@ export interface UnlockResult {
 }
 
 /** Reports the lock holder of each member, querying them in parallel. With `force`, also releases the locks. */
-export async function unlock(
+export async function inspectOrReleaseLocks(
   state: Outputs,
   force: boolean,
   where: StackLocation,
   log: (line: string) => void,
 ): Promise<UnlockResult> {
-  const members = membersIncludingLeaving(state);
-  const { guests } = connectToCluster(state, log);
+  const members = membersIncludingRemovals(state);
+  const { guests } = connectToStoredCluster(state, log);
   try {
     const results = await Promise.all(
       members.map(async ({ name }) => {
         try {
-          return describeLock(await (force ? forceUnlock : readLockHolder)(await guests.reach(name)), force);
+          return describeLock(await (force ? forceUnlockGuest : readLockHolder)(await guests.reach(name)), force);
         } catch (error) {
           return { lines: [`cannot check the lock: ${errorMessage(error)}`], free: false };
         }
@@ -43,7 +48,7 @@ export async function unlock(
 }
 
 function forceUnlockHint(cluster: string, where: StackLocation): string {
-  const command = sh`npx pulumi-openstack-datastores unlock ${[cluster, "--force", ...stackFlags(where)]}`;
+  const command = sh`npx pulumi-openstack-datastores unlock ${[cluster, "--force", ...stackSelectionFlags(where)]}`;
   return `A lease expires 30 s after its run ends, unless one of the run's commands is still running.\nTo remove the leases and terminate those commands now, which also stops an active run:\n  ${command}`;
 }
 
@@ -62,7 +67,7 @@ function describeLease({ title, seconds }: NonNullable<LockHolder["lease"]>, for
   return seconds > 0 ? `held by ${title}; the lease expires in ${seconds} s` : `free; expired lease of ${title}`;
 }
 
-function describeCommand({ pid, elapsed, words, ended }: LockingCommand, force: boolean): string {
+function describeCommand({ pid, elapsed, words, ended }: CommandHoldingLock, force: boolean): string {
   const description = `process ${pid} (running for ${elapsed}): ${words}`;
   if (!force) return `locked by ${description}`;
   if (ended === undefined)

@@ -1,9 +1,9 @@
 import * as pulumi from "@pulumi/pulumi";
 import { withInheritedAliases } from "./aliases";
 import { Unsafe, type ClusterArgs } from "./arguments";
-import { createCluster, withCommonSecrets } from "./cluster";
-import { clusterNameOf } from "./name";
-import { numberedMemberRules, numberedPlacements } from "./numbered";
+import { createCluster, markCommonArgsAsSecret } from "./cluster";
+import { permanentClusterNameOf } from "./name";
+import { numberedMemberValidation, placeNumberedMembers } from "./numbered";
 import { validateClusterArguments, type ClusterValidation } from "./validation";
 
 const port = 9042;
@@ -124,11 +124,11 @@ export class CassandraCluster extends pulumi.ComponentResource {
    * @throws `pulumi.RunError` if arguments are invalid. The message lists them, each with the rule that it breaks.
    */
   constructor(name: string, args: CassandraClusterArgs, opts?: pulumi.ComponentResourceOptions) {
-    const clusterName = clusterNameOf(name, opts?.aliases);
+    const clusterName = permanentClusterNameOf(name, opts?.aliases);
     const deferredChecks = opts?.urn ? [] : validateClusterArguments(clusterName, args, validation);
     const securedArgs = opts?.urn
       ? args
-      : { ...withCommonSecrets(args), password: args.password && pulumi.secret(args.password) };
+      : { ...markCommonArgsAsSecret(args), password: args.password && pulumi.secret(args.password) };
     super("pulumi-openstack-datastores:index:CassandraCluster", name, securedArgs, withInheritedAliases(opts));
     if (opts?.urn) return;
     const { version, heap, numTokens, configuration = {}, dataCenter = "dc1" } = securedArgs;
@@ -136,7 +136,7 @@ export class CassandraCluster extends pulumi.ComponentResource {
       name: clusterName,
       resource: name,
       component: this,
-      places: numberedPlacements(clusterName, args),
+      places: placeNumberedMembers(clusterName, args),
       args: securedArgs,
       port,
       typeSpecific: {
@@ -168,7 +168,7 @@ export class CassandraCluster extends pulumi.ComponentResource {
 const racksOf = ({ availabilityZones = ["rack1"] }: ClusterArgs): string[] => availabilityZones;
 
 const validation: ClusterValidation<CassandraClusterArgs> = {
-  ...numberedMemberRules,
+  ...numberedMemberValidation,
   ownArguments: ["version", "dataCenter", "numTokens", "heap", "configuration", "password", "packages"],
   combinationErrors: (args, cluster) => [...memberCountErrors(args), ...rackErrors(args, cluster)],
 };
@@ -195,7 +195,7 @@ function rackErrors(args: CassandraClusterArgs, cluster: string): string[] {
   );
   const sizes = [...new Set(racks)].map(
     (rack) =>
-      numberedPlacements(cluster, args).filter(({ zoneIndex }) => racks[zoneIndex % racks.length] === rack).length,
+      placeNumberedMembers(cluster, args).filter(({ zoneIndex }) => racks[zoneIndex % racks.length] === rack).length,
   );
   if (new Set(sizes).size > 1 && !allowUnsafe.includes(Unsafe.UnevenRacks))
     errors.push(

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import type { Before, Facts, Named } from "../provider";
+import type { PreviousStackState, CloudFacts, LookupResult } from "../provider";
 import type { ClusterArgs } from "./arguments";
 
 const { compute, images, networking, blockstorage, identity } = openstack;
@@ -14,19 +14,19 @@ interface MachineInputs {
 }
 
 /** The desired servers and volumes of a cluster, together with its previous state. */
-export interface DesiredMachines extends MachineInputs {
+export interface DesiredServersAndVolumes extends MachineInputs {
   /** Name of the cluster's Nova key pair. */
   keyPairName: string;
-  before: Promise<Before>;
+  before: Promise<PreviousStackState>;
 }
 
 /** Checks whether the state already has the desired servers and volumes, in which case no cloud lookup is needed. */
 async function machinesAreUnchanged(
   { members, replace, servers }: MachineInputs,
-  { cluster }: Before,
+  { cluster }: PreviousStackState,
 ): Promise<boolean> {
   if (!cluster) return false;
-  const desired = await resolveIfKnown<object>(pulumi.output(servers));
+  const desired = await resolveInputIfKnown<object>(pulumi.output(servers));
   // Drop undefined properties, as Pulumi's state does.
   const dropUndefined = (value: unknown): unknown => JSON.parse(JSON.stringify(value ?? null));
   const stored = {
@@ -47,11 +47,11 @@ async function machinesAreUnchanged(
  * Nothing is looked up if no server or volume changes. A result is omitted if the cloud does not return it, for example
  * because a permission is missing.
  */
-export async function lookUpCloudFacts(
+export async function lookUpCloudResources(
   args: ClusterArgs,
-  change: DesiredMachines,
+  change: DesiredServersAndVolumes,
   parent: pulumi.Resource,
-): Promise<Facts> {
+): Promise<CloudFacts> {
   if (await machinesAreUnchanged(change, await change.before))
     return { flavors: {}, images: {}, networks: {}, quotas: {} };
   const lookup = createCachedLookup(parent);
@@ -83,7 +83,7 @@ export async function lookUpCloudFacts(
 
 /** Returns the distinct values of the inputs that are already known. */
 async function resolveKnownStrings(inputs: pulumi.Input<string | undefined>[]): Promise<string[]> {
-  const values = await Promise.all(inputs.map(resolveIfKnown));
+  const values = await Promise.all(inputs.map(resolveInputIfKnown));
   return [...new Set(values)].filter((value) => value !== undefined);
 }
 
@@ -128,7 +128,7 @@ const lookUpKeyPairFingerprint = (keyPair: string, lookup: CachedLookup): Promis
   ).then(uniqueMatch);
 
 /** Returns the flavors that the previous state specifies for the cluster's servers. */
-function storedFlavors({ cluster }: Before): string[] {
+function storedFlavors({ cluster }: PreviousStackState): string[] {
   const { flavor, memberOverrides = {} } = (cluster?.servers ?? {}) as {
     flavor?: unknown;
     memberOverrides?: Record<string, { flavor?: unknown }>;
@@ -175,7 +175,7 @@ const byNameOrId = (network: string) => (isUuid(network) ? { networkId: network 
 const isUuid = (network: string): boolean => /^[0-9a-f]{8}-?([0-9a-f]{4}-?){3}[0-9a-f]{12}$/.test(network);
 
 /** Returns the project's quotas and the available volume types. The types are derived from their per-type quotas. */
-async function lookUpQuotas(lookup: CachedLookup): Promise<Pick<Facts, "quotas" | "volumeTypes">> {
+async function lookUpQuotas(lookup: CachedLookup): Promise<Pick<CloudFacts, "quotas" | "volumeTypes">> {
   const lookUpForProject = <T>(
     cacheKey: string,
     call: (projectId: string, options: pulumi.InvokeOptions) => Promise<T>,
@@ -209,10 +209,13 @@ async function lookUpQuotas(lookup: CachedLookup): Promise<Pick<Facts, "quotas" 
   return { quotas, ...(perType.length > 0 && { volumeTypes: perType }) };
 }
 
-type CachedLookup = <T>(cacheKey: string, invoke: (options: pulumi.InvokeOptions) => Promise<T>) => Promise<Named<T>>;
+type CachedLookup = <T>(
+  cacheKey: string,
+  invoke: (options: pulumi.InvokeOptions) => Promise<T>,
+) => Promise<LookupResult<T>>;
 
 /** Returns a lookup's result, or undefined if the lookup failed. A cloud's policy may forbid optional lookups. */
-const ignoreFailure = async <T>(result: Promise<Named<T>>): Promise<T | "none" | "several" | undefined> => {
+const ignoreFailure = async <T>(result: Promise<LookupResult<T>>): Promise<T | "none" | "several" | undefined> => {
   const fact = await result;
   return typeof fact === "object" && fact !== null && "unasked" in fact ? undefined : fact;
 };
@@ -245,5 +248,5 @@ function classifyLookupError({ message }: Error): "none" | "several" | { unasked
 }
 
 /** Returns the value of an input, or undefined if it is unknown during a preview. */
-export const resolveIfKnown = async <T>(input: pulumi.Input<T | undefined>): Promise<T | undefined> =>
+export const resolveInputIfKnown = async <T>(input: pulumi.Input<T | undefined>): Promise<T | undefined> =>
   (pulumi.output(input) as unknown as { promise(): Promise<T | undefined> }).promise();

@@ -1,16 +1,16 @@
 import * as pulumi from "@pulumi/pulumi";
 import { Cluster } from "../provider";
-import { buildInputDocument } from "./document";
+import { buildClusterInputs } from "./document";
 import { createMembers } from "./members";
-import { skipMissing, caBundleOf } from "./outputs";
-import { createSafeguards } from "./safeguards";
+import { skipIfInputUndefined, caBundleOf } from "./outputs";
+import { createDataLossProtection } from "./safeguards";
 import type { ClusterSpec, CommonArgs } from "./spec";
 import { readPreviousCluster } from "./previousState";
-import { mermaidDiagram } from "./topology";
-import { withShortTraces } from "./stackTraces";
+import { renderMermaidDiagram } from "./topology";
+import { withShortStackTraces } from "./stackTraces";
 
 /** Marks the SSH private key and `formerPasswords` as secrets, because Pulumi stores a component's arguments. */
-export const withCommonSecrets = <Args extends CommonArgs>(args: Args): Args => ({
+export const markCommonArgsAsSecret = <Args extends CommonArgs>(args: Args): Args => ({
   ...args,
   access: { ...args.access, privateKey: pulumi.secret(args.access.privateKey) },
   formerPasswords: args.formerPasswords && pulumi.secret(args.formerPasswords),
@@ -23,12 +23,14 @@ export const withCommonSecrets = <Args extends CommonArgs>(args: Args): Args => 
  */
 export function createCluster(spec: ClusterSpec) {
   const { component, name, places, port } = spec;
-  const document = buildInputDocument(spec);
+  const document = buildClusterInputs(spec);
   const previous = readPreviousCluster(component, spec.resource, name);
-  const { members, resources, placed, servers, rules, serverGroupIds, securityGroupId } = withShortTraces(() =>
+  const { members, resources, placed, servers, rules, serverGroupIds, securityGroupId } = withShortStackTraces(() =>
     createMembers(spec, document, previous),
   );
-  const journal = withShortTraces(() => createSafeguards(spec, { ...document, members, servers }, resources, previous));
+  const journal = withShortStackTraces(() =>
+    createDataLossProtection(spec, { ...document, members, servers }, resources, previous),
+  );
   const cluster = new Cluster(
     name,
     { ...document, members, places: placed, servers, journal },
@@ -58,12 +60,12 @@ export function createCluster(spec: ClusterSpec) {
     warnings: cluster.warnings.apply((warnings) => warnings ?? []),
     zones: placementByMember("zone"),
     volumeTypes: placementByMember("volumeType"),
-    topology: allAddresses.apply((values) => mermaidDiagram(name, memberNames, values)),
+    topology: allAddresses.apply((values) => renderMermaidDiagram(name, memberNames, values)),
     securityGroupId,
   };
   const urlOf = <Urls>(compose: (endpoints: string[], password: string) => Urls): pulumi.Output<Urls> =>
     pulumi
       .all([outputs.endpoints, pulumi.secret(cluster.rootPassword)])
-      .apply(skipMissing(([endpoints, password]) => compose(endpoints, password)));
+      .apply(skipIfInputUndefined(([endpoints, password]) => compose(endpoints, password)));
   return { cluster, outputs, password: pulumi.secret(cluster.rootPassword), urlOf, serverGroupIds };
 }

@@ -1,10 +1,10 @@
 import * as pulumi from "@pulumi/pulumi";
 import { State } from "./arguments";
-import { providerLoginOf } from "./login";
+import { openStackLoginSettingsOf } from "./login";
 import type { ClusterSpec } from "./spec";
 
 /** Builds the inputs of the `Cluster` resource from the component's arguments. The members are added later. */
-export function buildInputDocument({ name, resource, component, args, typeSpecific: own }: ClusterSpec) {
+export function buildClusterInputs({ name, resource, component, args, typeSpecific: own }: ClusterSpec) {
   const { user, privateKey, bastion, hostKeys } = args.access;
   const { restartTrigger, upgradeTrigger } = args;
   const packages = args.packages && { source: args.packages.source, key: args.packages.key };
@@ -14,7 +14,7 @@ export function buildInputDocument({ name, resource, component, args, typeSpecif
     access: pulumi.secret({ user, privateKey, bastion, hostKeys }),
     formerPasswords: args.formerPasswords,
     cloud: args.cloud,
-    login: providerLoginOf(component),
+    login: openStackLoginSettingsOf(component),
     forget: args.forget,
     replace: args.replace,
     rollout: args.rollout,

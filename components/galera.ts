@@ -1,9 +1,9 @@
 import * as pulumi from "@pulumi/pulumi";
 import { withInheritedAliases } from "./aliases";
 import { Unsafe, type ClusterArgs } from "./arguments";
-import { createCluster, withCommonSecrets } from "./cluster";
-import { clusterNameOf } from "./name";
-import { numberedMemberRules, numberedPlacements } from "./numbered";
+import { createCluster, markCommonArgsAsSecret } from "./cluster";
+import { permanentClusterNameOf } from "./name";
+import { numberedMemberValidation, placeNumberedMembers } from "./numbered";
 import { validateClusterArguments, type ClusterValidation } from "./validation";
 import { throwIfErrors } from "./rules";
 
@@ -188,11 +188,11 @@ export class GaleraCluster extends pulumi.ComponentResource {
    * @throws `pulumi.RunError` if arguments are invalid. The message lists them, each with the rule that it breaks.
    */
   constructor(name: string, args: GaleraClusterArgs, opts?: pulumi.ComponentResourceOptions) {
-    const clusterName = clusterNameOf(name, opts?.aliases);
+    const clusterName = permanentClusterNameOf(name, opts?.aliases);
     const deferredChecks = opts?.urn ? [] : validateGaleraArguments(clusterName, args);
     const securedArgs = opts?.urn
       ? args
-      : { ...withCommonSecrets(args), rootPassword: args.rootPassword && pulumi.secret(args.rootPassword) };
+      : { ...markCommonArgsAsSecret(args), rootPassword: args.rootPassword && pulumi.secret(args.rootPassword) };
     super("pulumi-openstack-datastores:index:GaleraCluster", name, securedArgs, withInheritedAliases(opts));
     if (opts?.urn) return;
     const { vendor, version, configuration = {}, gcacheSize, rootPassword, recovery } = securedArgs;
@@ -200,7 +200,7 @@ export class GaleraCluster extends pulumi.ComponentResource {
       name: clusterName,
       resource: name,
       component: this,
-      places: numberedPlacements(clusterName, args),
+      places: placeNumberedMembers(clusterName, args),
       args: securedArgs,
       port,
       typeSpecific: {
@@ -217,7 +217,7 @@ export class GaleraCluster extends pulumi.ComponentResource {
         (endpoints, password) =>
           `mysql://root:${encodeURIComponent(password)}@${endpoints.join(",")}/?ssl-mode=REQUIRED`,
       ),
-      connectionStrings: common.urlOf(connectionStrings),
+      connectionStrings: common.urlOf(buildConnectionStrings),
       rootPassword: common.password,
       serverGroupId: common.serverGroupIds[0]!,
     };
@@ -227,7 +227,7 @@ export class GaleraCluster extends pulumi.ComponentResource {
 }
 
 /** Returns a connection string for each kind of client. */
-export function connectionStrings(endpoints: string[], password: string): ConnectionStrings {
+export function buildConnectionStrings(endpoints: string[], password: string): ConnectionStrings {
   const [first] = endpoints;
   const url = (scheme: string, encoded: string) => `${scheme}://root:${encoded}@${first}/`;
   const encodedPassword = encodeURIComponent(password);
@@ -243,7 +243,7 @@ export function connectionStrings(endpoints: string[], password: string): Connec
 }
 
 const validation: ClusterValidation<GaleraClusterArgs> = {
-  ...numberedMemberRules,
+  ...numberedMemberValidation,
   ownArguments: [
     "vendor",
     "version",

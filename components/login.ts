@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { resolveIfKnown } from "./cloud";
+import { resolveInputIfKnown } from "./cloud";
 
 /** The non-secret settings of the OpenStack provider that are needed to log in to the cloud. */
 const settings = [
@@ -49,7 +49,7 @@ interface Setting {
  * Returns the login settings of the component's OpenStack provider: the arguments of an explicit provider, or else the
  * stack's configuration. Returns undefined if there are none.
  */
-export function providerLoginOf(component: pulumi.ComponentResource): pulumi.Input<Login | undefined> {
+export function openStackLoginSettingsOf(component: pulumi.ComponentResource): pulumi.Input<Login | undefined> {
   const provider = component.getProvider("openstack:index:provider") as unknown as Record<string, unknown> | undefined;
   return provider ? loginOfProvider(provider) : loginOfConfiguration();
 }
@@ -77,7 +77,7 @@ function loginOfProvider(provider: Record<string, unknown>): pulumi.Output<Login
   // login.
   const values = outputs.map(async ({ name, value }): Promise<Setting> => ({
     name,
-    value: await resolveIfKnown<unknown>(value),
+    value: await resolveInputIfKnown<unknown>(value),
     isMarked: await pulumi.isSecret(value),
   }));
   return pulumi.output(Promise.all(values).then(loginFromSettings));

@@ -1,20 +1,24 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import type { Before } from "../provider";
+import type { PreviousStackState } from "../provider";
 import { Locality, type ClusterArgs, type VolumeArgs } from "./arguments";
 import { resolveNetworkId } from "./cloud";
 import { createSecurityGroup } from "./firewall";
 import { publicKeyOf } from "./keys";
-import { skipMissing } from "./outputs";
+import { skipIfInputUndefined } from "./outputs";
 import { serverGroupPolicies } from "./policies";
-import { createRequirements } from "./requirements";
-import type { ClusterSpec, InputDocument, MemberPlacement } from "./spec";
+import { registerRequirementChecks } from "./requirements";
+import type { ClusterSpec, ClusterResourceInputs, MemberPlacement } from "./spec";
 
 /**
  * Registers the servers of a cluster and their supporting resources. A member's port and volume outlive its server, so
  * that the member keeps its address and its data.
  */
-export function createMembers(spec: ClusterSpec, document: InputDocument, previous: Promise<Before>) {
+export function createMembers(
+  spec: ClusterSpec,
+  document: ClusterResourceInputs,
+  previous: Promise<PreviousStackState>,
+) {
   const { name, component: parent, places, args, port } = spec;
   const { flavor, image, network, availabilityZones, memberOverrides, locality = Locality.SoftAntiAffinity } = args;
   const publicKey = publicKeyOf(name, args.access.privateKey);
@@ -24,7 +28,7 @@ export function createMembers(spec: ClusterSpec, document: InputDocument, previo
   const keyPairName = keyPairNameOf(name);
   const grouped = membersByServerGroup(places);
 
-  const requirements = createRequirements(spec, document, {
+  const requirements = registerRequirementChecks(spec, document, {
     servers,
     grouped,
     keyPairName,
@@ -119,7 +123,7 @@ function createMember(place: MemberPlacement, context: MemberContext) {
     name,
     resources: [server, volume, attachment].filter((resource) => resource !== undefined),
     address: ports[0]!.allFixedIps.apply(
-      skipMissing((addresses) => addresses.find((address) => !address.includes(":"))!),
+      skipIfInputUndefined((addresses) => addresses.find((address) => !address.includes(":"))!),
     ),
     server: server.id,
     // Read the id from the attachment rather than the volume, so that the cluster waits until the disk is attached.

@@ -1,10 +1,10 @@
 import * as pulumi from "@pulumi/pulumi";
 import { withInheritedAliases } from "./aliases";
 import { Unsafe, type ClusterArgs, type MemberOverrideArgs } from "./arguments";
-import { createCluster, withCommonSecrets } from "./cluster";
+import { createCluster, markCommonArgsAsSecret } from "./cluster";
 import type { RecoveryArgs } from "./galera";
-import { clusterNameOf } from "./name";
-import { memberNames } from "./numbered";
+import { permanentClusterNameOf } from "./name";
+import { numberedMemberNames } from "./numbered";
 import { validateClusterArguments, type ClusterValidation } from "./validation";
 import type { MemberPlacement } from "./spec";
 
@@ -222,11 +222,11 @@ export class MongoDbCluster extends pulumi.ComponentResource {
    * @throws `pulumi.RunError` if arguments are invalid. The message lists them, each with the rule that it breaks.
    */
   constructor(name: string, args: MongoDbClusterArgs, opts?: pulumi.ComponentResourceOptions) {
-    const clusterName = clusterNameOf(name, opts?.aliases);
+    const clusterName = permanentClusterNameOf(name, opts?.aliases);
     const deferredChecks = opts?.urn ? [] : validateClusterArguments(clusterName, args, validation);
     const securedArgs = opts?.urn
       ? args
-      : { ...withCommonSecrets(args), password: args.password && pulumi.secret(args.password) };
+      : { ...markCommonArgsAsSecret(args), password: args.password && pulumi.secret(args.password) };
     super("pulumi-openstack-datastores:index:MongoDbCluster", name, securedArgs, withInheritedAliases(opts));
     if (opts?.urn) return;
     const { vendor = MongoDbVendor.MongoDb, version, configuration, recovery } = securedArgs;
@@ -276,7 +276,7 @@ function memberPlacements(cluster: string, args: MongoDbClusterArgs): RolePlacem
     firstZoneIndex: number,
   ): RolePlacement[] => {
     const group = `${cluster}-${suffix}`;
-    return memberNames(group, count, without).map((name) => ({
+    return numberedMemberNames(group, count, without).map((name) => ({
       ...{ name, role, group, zoneIndex: firstZoneIndex + Number(name.slice(group.length + 1)) - 1 },
       ...(role === "router" ? { hasNoVolume: true } : { hasNoClients: true }),
       ...(role === "config" && { volume: volumes?.config }),

@@ -7,7 +7,7 @@ type Aliases = pulumi.ComponentResourceOptions["aliases"];
  * `aliases`, or the resource's name if there is none. Renaming the resource with an alias therefore affects no server
  * or database.
  */
-export function clusterNameOf(resource: string, aliases: Aliases = []): string {
+export function permanentClusterNameOf(resource: string, aliases: Aliases = []): string {
   return aliases.map(nameInAlias).find((name) => name !== undefined) ?? resource;
 }
 

@@ -6,23 +6,26 @@ import type { MemberPlacement } from "./spec";
 type NumberedArgs = ClusterArgs & { members: number };
 
 /** Returns `count` member names, numbered from `CLUSTER-1` upwards. Names listed in `without` are skipped. */
-export function memberNames(cluster: string, count: number, without: string[] = []): string[] {
+export function numberedMemberNames(cluster: string, count: number, without: string[] = []): string[] {
   const names = Array.from({ length: count + without.length }, (_, index) => `${cluster}-${index + 1}`);
   return names.filter((name) => !without.includes(name)).slice(0, count);
 }
 
 /** Returns the placement of each member. Zones are assigned round-robin, and all members share one server group. */
-export const numberedPlacements = (cluster: string, { members, without }: NumberedArgs): MemberPlacement[] =>
-  memberNames(cluster, members, without).map((name) => ({
+export const placeNumberedMembers = (cluster: string, { members, without }: NumberedArgs): MemberPlacement[] =>
+  numberedMemberNames(cluster, members, without).map((name) => ({
     name,
     zoneIndex: Number(name.slice(cluster.length + 1)) - 1,
     group: cluster,
   }));
 
 /** The validation rules for cluster types that are sized by `members` and name their members `CLUSTER-NUMBER`. */
-export const numberedMemberRules: Pick<ClusterValidation<NumberedArgs>, "sizeArguments" | "membersOf" | "namingOf"> = {
+export const numberedMemberValidation: Pick<
+  ClusterValidation<NumberedArgs>,
+  "sizeArguments" | "membersOf" | "namingOf"
+> = {
   sizeArguments: ["members"],
-  membersOf: (cluster, { members, without }) => memberNames(cluster, members, without),
+  membersOf: (cluster, { members, without }) => numberedMemberNames(cluster, members, without),
   namingOf: (cluster) => ({
     examples: `${cluster}-1, ${cluster}-2 and so on`,
     pattern: new RegExp(`^${cluster}-[1-9][0-9]*$`),

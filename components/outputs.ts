@@ -5,7 +5,7 @@ import type { Cluster } from "../provider";
  * Wraps an `apply` callback so that it returns undefined if an input value is missing. `pulumi up --target` creates
  * only the targeted resources, and the outputs of the others are undefined.
  */
-export const skipMissing =
+export const skipIfInputUndefined =
   <From, To>(compute: (from: From) => To) =>
   (from: From): To =>
     ([from].flat() as unknown[]).includes(undefined) ? (undefined as To) : compute(from);
@@ -14,7 +14,7 @@ export const skipMissing =
 export const caBundleOf = ({ authority }: Cluster): pulumi.Output<string> =>
   pulumi.unsecret(
     authority.apply(
-      skipMissing(({ certificate, trusted = [] }) =>
+      skipIfInputUndefined(({ certificate, trusted = [] }) =>
         [certificate, ...trusted.map((other) => other.certificate)].join("\n"),
       ),
     ),

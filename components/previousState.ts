@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import * as pulumi from "@pulumi/pulumi";
-import type { Before } from "../provider";
-import { aliasesOf } from "./aliases";
+import type { PreviousStackState } from "../provider";
+import { resourceAliasUrnsOf } from "./aliases";
 
 /** The fields of a resource in Pulumi's state that this module reads. */
 interface StoredResource {
@@ -32,7 +32,7 @@ export async function readPreviousCluster(
   component: pulumi.ComponentResource,
   resource: string,
   name: string,
-): Promise<Before> {
+): Promise<PreviousStackState> {
   const run = pulumi.runtime.getStackResource() ?? component;
   const names = declaredNamesByRun.get(run) ?? new Set();
   declaredNamesByRun.set(run, names.add(resource).add(name));
@@ -40,7 +40,7 @@ export async function readPreviousCluster(
   previousStateByRun.set(run, pendingState);
   const state = await pendingState;
   if (!state) return { resource, servers: {}, volumes: [] };
-  const urns = await Promise.all([component.urn, ...aliasesOf(component)].map(resolveInput));
+  const urns = await Promise.all([component.urn, ...resourceAliasUrnsOf(component)].map(resolveInput));
   const [urn, cluster] = findCluster(state, urns) ?? [];
   const dropped = cluster ? undefined : await findRemovedProtectedCluster(state, typeChainOf(urns[0]!), names);
   return {
@@ -60,7 +60,11 @@ export async function readPreviousCluster(
  * Finds the outputs of a cluster's `Journal` resource in the state. If there is no such resource, returns the names of
  * the members whose volumes are attached instead.
  */
-function findJournal(state: StackState, components: string[], name: string): Pick<Before, "journal" | "attached"> {
+function findJournal(
+  state: StackState,
+  components: string[],
+  name: string,
+): Pick<PreviousStackState, "journal" | "attached"> {
   const childrenOfType = (type: string) =>
     Object.keys(state).filter((urn) => components.some((each) => typeChainOf(urn) === `${typeChainOf(each)}$${type}`));
   const journal = childrenOfType(journalType).find((urn) => nameInUrn(urn) === name);
@@ -70,7 +74,10 @@ function findJournal(state: StackState, components: string[], name: string): Pic
 }
 
 /** Returns the cluster's servers and volumes that exist in the state. */
-function findMachines(state: StackState, cluster: StoredResource["outputs"] = {}): Pick<Before, "servers" | "volumes"> {
+function findMachines(
+  state: StackState,
+  cluster: StoredResource["outputs"] = {},
+): Pick<PreviousStackState, "servers" | "volumes"> {
   const ids = new Set(cluster.known?.flatMap(({ server, volume }) => [server, volume]));
   const clusterResources = Object.entries(state).filter(
     ([, { outputs }]) => outputs.id !== undefined && ids.has(outputs.id),

@@ -1,9 +1,9 @@
 import * as pulumi from "@pulumi/pulumi";
 import { withInheritedAliases } from "./aliases";
 import { Unsafe, type ClusterArgs } from "./arguments";
-import { createCluster, withCommonSecrets } from "./cluster";
-import { clusterNameOf } from "./name";
-import { skipMissing } from "./outputs";
+import { createCluster, markCommonArgsAsSecret } from "./cluster";
+import { permanentClusterNameOf } from "./name";
+import { skipIfInputUndefined } from "./outputs";
 import { validateClusterArguments, type ClusterValidation } from "./validation";
 import type { MemberPlacement } from "./spec";
 
@@ -204,11 +204,11 @@ export class RedisCluster extends pulumi.ComponentResource {
    * @throws `pulumi.RunError` if arguments are invalid. The message lists them, each with the rule that it breaks.
    */
   constructor(name: string, args: RedisClusterArgs, opts?: pulumi.ComponentResourceOptions) {
-    const clusterName = clusterNameOf(name, opts?.aliases);
+    const clusterName = permanentClusterNameOf(name, opts?.aliases);
     const deferredChecks = opts?.urn ? [] : validateClusterArguments(clusterName, args, validation);
     const securedArgs = opts?.urn
       ? args
-      : { ...withCommonSecrets(args), password: args.password && pulumi.secret(args.password) };
+      : { ...markCommonArgsAsSecret(args), password: args.password && pulumi.secret(args.password) };
     super("pulumi-openstack-datastores:index:RedisCluster", name, securedArgs, withInheritedAliases(opts));
     if (opts?.urn) return;
     const { vendor, version, configuration = {}, maxMemory, persistence, clientCommands } = securedArgs;
@@ -234,7 +234,7 @@ export class RedisCluster extends pulumi.ComponentResource {
       ),
       password: common.password,
       shards: pulumi.output(membersByShard(clusterName, args.shards, places)),
-      roles: common.cluster.seen.apply(skipMissing(rolesByMember)),
+      roles: common.cluster.seen.apply(skipIfInputUndefined(rolesByMember)),
       serverGroupIds: pulumi.all(common.serverGroupIds),
     };
     Object.assign(this, outputs);

@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
-import { Requirements, type Before } from "../provider";
-import { lookUpCloudFacts } from "./cloud";
-import type { ClusterSpec, InputDocument } from "./spec";
+import { Requirements, type PreviousStackState } from "../provider";
+import { lookUpCloudResources } from "./cloud";
+import type { ClusterSpec, ClusterResourceInputs } from "./spec";
 
 /** The desired servers of a cluster, and the resources that they share. */
 export interface PlannedServers {
@@ -11,14 +11,18 @@ export interface PlannedServers {
   keyPairName: string;
   publicKey: pulumi.Output<string>;
   /** The cluster as recorded in the stack's previous state. */
-  before: Promise<Before>;
+  before: Promise<PreviousStackState>;
 }
 
 /**
  * Registers the `Requirements` resource, which checks that the cloud can provide what a cluster needs. All other
  * resources of the cluster depend on it, so nothing is created or changed if a check fails.
  */
-export function createRequirements(spec: ClusterSpec, document: InputDocument, planned: PlannedServers): Requirements {
+export function registerRequirementChecks(
+  spec: ClusterSpec,
+  document: ClusterResourceInputs,
+  planned: PlannedServers,
+): Requirements {
   const { name, component: parent, places, args, deferredChecks } = spec;
   const { servers, grouped, keyPairName, publicKey, before: previous } = planned;
   const members = places.map((place) => place.name);
@@ -32,7 +36,7 @@ export function createRequirements(spec: ClusterSpec, document: InputDocument, p
       ...(places.some(({ group }) => group !== name) ? { groups: grouped } : {}),
       servers,
       document,
-      facts: lookUpCloudFacts(args, { members, replace, servers, keyPairName, before: previous }, parent),
+      facts: lookUpCloudResources(args, { members, replace, servers, keyPairName, before: previous }, parent),
       late: pulumi.all([deferredChecks, publicKey]),
       before: pulumi.secret(previous),
     },

@@ -27,7 +27,7 @@ const strictObject = <Shape extends z.ZodRawShape>(shape: Shape) =>
 /** Wraps a schema so that it also accepts an Output or a Promise, whose value is validated once it is known. */
 const orUnresolved = (rule: z.ZodType) =>
   z.unknown().superRefine((value, context) => {
-    if (isUnresolved(value)) return;
+    if (isOutputOrPromise(value)) return;
     for (const { message, path } of rule.safeParse(value).error?.issues ?? [])
       context.addIssue({ code: "custom", message, path });
   });
@@ -127,7 +127,7 @@ const sizeSchemas = {
   configServers: replicaSetSize,
   routers: integer("a whole number, 1 to 100", 1, 100).optional(),
 };
-export type SizeArgument = keyof typeof sizeSchemas;
+export type ClusterSizeArgumentName = keyof typeof sizeSchemas;
 
 /**
  * Validates each argument against its own schema, and throws an error that lists all invalid ones.
@@ -139,7 +139,7 @@ export type SizeArgument = keyof typeof sizeSchemas;
 export function validateEachArgument(
   cluster: string,
   args: object,
-  size: SizeArgument[],
+  size: ClusterSizeArgumentName[],
   ownArguments: string[],
 ): pulumi.Output<void>[] {
   const schema = strictObject({
@@ -192,7 +192,8 @@ export function throwIfErrors(cluster: string, errors: string[]): void {
 function describeValue(args: object, path: PropertyKey[]): string {
   const value = valueAt(args, path);
   if (value === undefined) return "; it is missing";
-  if (isUnresolved(value)) return "; it is an Output. Pass a plain value, because it determines which resources exist";
+  if (isOutputOrPromise(value))
+    return "; it is an Output. Pass a plain value, because it determines which resources exist";
   const printable =
     path[0] !== "access" &&
     (typeof value === "number" || typeof value === "boolean" || (typeof value === "string" && value.length <= 80));
@@ -200,6 +201,7 @@ function describeValue(args: object, path: PropertyKey[]): string {
 }
 
 /** Checks whether a value is an Output or a Promise, and so is not yet known. */
-export const isUnresolved = (value: unknown): boolean => pulumi.Output.isInstance(value) || value instanceof Promise;
+export const isOutputOrPromise = (value: unknown): boolean =>
+  pulumi.Output.isInstance(value) || value instanceof Promise;
 const valueAt = (args: unknown, path: PropertyKey[]): unknown =>
   path.reduce((found, key) => (found as Record<PropertyKey, unknown> | undefined)?.[key], args);

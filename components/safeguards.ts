@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { Journal, MemberGuard, type Before, type ClusterArgs } from "../provider";
+import { Journal, MemberGuard, type PreviousStackState, type ClusterArgs } from "../provider";
 import type { ClusterSpec } from "./spec";
 
 /** The Pulumi resources that hold a member's data: its server, its volume and the volume attachment. */
@@ -15,11 +15,11 @@ export interface MemberResources {
  *
  * Returns the `journal` input of the `Cluster` resource. That input makes the cluster wait for all of these resources.
  */
-export function createSafeguards(
+export function createDataLossProtection(
   spec: ClusterSpec,
   document: ClusterArgs,
   members: MemberResources[],
-  previous: Promise<Before>,
+  previous: Promise<PreviousStackState>,
 ): ClusterArgs["journal"] {
   const cluster = `${document.datastore}/${spec.name}`;
   const guards = createGuards(spec, cluster, members);

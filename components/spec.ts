@@ -24,7 +24,7 @@ export interface MemberPlacement {
 export type CommonArgs = ClusterArgs & { formerPasswords?: pulumi.Input<pulumi.Input<string>[]> };
 
 /** The inputs of the `Cluster` resource that do not depend on the members' servers. */
-export type InputDocument = RequirementsArgs["document"];
+export type ClusterResourceInputs = RequirementsArgs["document"];
 
 /** The description of a cluster of any type, which its component passes to `createCluster`. */
 export interface ClusterSpec {
@@ -39,7 +39,7 @@ export interface ClusterSpec {
   /** TCP port that clients use. */
   port: number;
   /** The inputs of the `Cluster` resource that are specific to the cluster type. */
-  typeSpecific: Pick<InputDocument, "datastore" | "options" | "rootPassword" | "recovery">;
+  typeSpecific: Pick<ClusterResourceInputs, "datastore" | "options" | "rootPassword" | "recovery">;
   /** Outputs that validate the unresolved arguments once their values are known. */
   deferredChecks: pulumi.Input<unknown>;
 }

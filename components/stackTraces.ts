@@ -6,7 +6,7 @@ const shortTraceLimit = 3;
  * for every property of every resource, and ts-node source-maps each frame. With fifty clusters, that takes a fifth of
  * a preview's time. Set `PULUMI_DEBUG_PROMISE_LEAKS` to keep the full traces.
  */
-export function withShortTraces<Registered>(register: () => Registered): Registered {
+export function withShortStackTraces<Registered>(register: () => Registered): Registered {
   const limit = Error.stackTraceLimit;
   if (!process.env.PULUMI_DEBUG_PROMISE_LEAKS) Error.stackTraceLimit = Math.min(limit, shortTraceLimit);
   try {

@@ -1,5 +1,5 @@
 /** Returns a Mermaid diagram of a cluster, in which clients reach the members and all members reach each other. */
-export function mermaidDiagram(cluster: string, members: string[], addresses: string[]): string {
+export function renderMermaidDiagram(cluster: string, members: string[], addresses: string[]): string {
   const node = (index: number) => `m${index + 1}`;
   return [
     "flowchart LR",

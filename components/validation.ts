@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
 import { derivePublicKey } from "./keys";
-import { isUnresolved, validateEachArgument, throwIfErrors, type SizeArgument } from "./rules";
+import { isOutputOrPromise, validateEachArgument, throwIfErrors, type ClusterSizeArgumentName } from "./rules";
 import type { CommonArgs } from "./spec";
 
 /** The arguments of any cluster type. Only Galera, MongoDB and Vertica accept `recovery`. */
@@ -15,7 +15,7 @@ interface MemberNaming {
 /** The validation rules that are specific to one cluster type. */
 export interface ClusterValidation<KindArgs extends Args> {
   /** The arguments that determine the cluster's size. */
-  sizeArguments: SizeArgument[];
+  sizeArguments: ClusterSizeArgumentName[];
   /** The other arguments that are specific to this cluster type. */
   ownArguments: string[];
   /** Returns errors for combinations of arguments that are each valid on their own. */
@@ -57,7 +57,7 @@ const clusterNameErrors = (name: string): string[] =>
 /** Returns errors for the arguments that refer to members by name. */
 function memberReferenceErrors(members: string[], naming: MemberNaming, args: Args): string[] {
   const { forget = [], replace = [], access, recovery } = args;
-  const hostKeys = isUnresolved(access.hostKeys) ? {} : ((access.hostKeys as object | undefined) ?? {});
+  const hostKeys = isOutputOrPromise(access.hostKeys) ? {} : ((access.hostKeys as object | undefined) ?? {});
   return [
     ...malformedNameErrors("without", args.without ?? [], naming),
     ...malformedNameErrors("forget", forget, naming),

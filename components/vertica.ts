@@ -1,10 +1,10 @@
 import * as pulumi from "@pulumi/pulumi";
 import { withInheritedAliases } from "./aliases";
 import { Unsafe, type BasicClusterArgs, type ClusterArgs } from "./arguments";
-import { createCluster, withCommonSecrets } from "./cluster";
+import { createCluster, markCommonArgsAsSecret } from "./cluster";
 import type { RecoveryArgs } from "./galera";
-import { clusterNameOf } from "./name";
-import { memberNames, numberedMemberRules, numberedPlacements } from "./numbered";
+import { permanentClusterNameOf } from "./name";
+import { numberedMemberNames, numberedMemberValidation, placeNumberedMembers } from "./numbered";
 import { validateClusterArguments, type ClusterValidation } from "./validation";
 
 const port = 5433;
@@ -139,7 +139,7 @@ export class VerticaCluster extends pulumi.ComponentResource {
    * @throws `pulumi.RunError` if arguments are invalid. The message lists them, each with the rule that it breaks.
    */
   constructor(name: string, args: VerticaClusterArgs, opts?: pulumi.ComponentResourceOptions) {
-    const clusterName = clusterNameOf(name, opts?.aliases);
+    const clusterName = permanentClusterNameOf(name, opts?.aliases);
     const deferredChecks = opts?.urn ? [] : validateClusterArguments(clusterName, args as ValidatedArgs, validation);
     const securedArgs = opts?.urn ? args : withSecrets(args);
     super("pulumi-openstack-datastores:index:VerticaCluster", name, securedArgs, withInheritedAliases(opts));
@@ -151,7 +151,7 @@ export class VerticaCluster extends pulumi.ComponentResource {
       name: clusterName,
       resource: name,
       component: this,
-      places: numberedPlacements(clusterName, shared),
+      places: placeNumberedMembers(clusterName, shared),
       args: shared,
       port,
       typeSpecific: {
@@ -172,7 +172,7 @@ export class VerticaCluster extends pulumi.ComponentResource {
 type ValidatedArgs = VerticaClusterArgs & ClusterArgs;
 
 const withSecrets = (args: VerticaClusterArgs): VerticaClusterArgs => ({
-  ...withCommonSecrets(args as ValidatedArgs),
+  ...markCommonArgsAsSecret(args as ValidatedArgs),
   dbadminPassword: args.dbadminPassword && pulumi.secret(args.dbadminPassword),
   license: args.license && pulumi.secret(args.license),
 });
@@ -181,7 +181,7 @@ const withSecrets = (args: VerticaClusterArgs): VerticaClusterArgs => ({
 const maxKSafety = (members: number): number => Math.min(2, Math.floor((members - 1) / 2));
 
 const validation: ClusterValidation<ValidatedArgs> = {
-  ...numberedMemberRules,
+  ...numberedMemberValidation,
   ownArguments: [
     "packages",
     "version",
@@ -230,7 +230,7 @@ function configurationErrors(
   { members, without, memberConfiguration = {}, dbadminPassword }: ValidatedArgs,
   cluster: string,
 ): string[] {
-  const names = memberNames(cluster, members, without);
+  const names = numberedMemberNames(cluster, members, without);
   const unknownMembers = Object.keys(memberConfiguration).filter((name) => !names.includes(name));
   return [
     unknownMembers.length > 0 &&

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { connect } from "../provider/guest/ssh";
+import { connectToGuest } from "../provider/guest/ssh";
 import type { Guest } from "../provider/guest/guest";
 import type { Stack } from "./stack";
 
@@ -21,7 +21,10 @@ export async function members({ pulumi, keyFile }: Stack): Promise<Members> {
   const access = { user: "debian", privateKey: readFileSync(keyFile, "utf8") };
   const connections = await Promise.all(
     outputs.members.map((name, index) =>
-      connect({ name, address: outputs.addresses[index]! }, { run: "", access, secrets: [], log: () => undefined }),
+      connectToGuest(
+        { name, address: outputs.addresses[index]! },
+        { run: "", access, secrets: [], log: () => undefined },
+      ),
     ),
   );
   const address = (name: string) => outputs.addresses[outputs.members.indexOf(name)]!;

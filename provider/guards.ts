@@ -1,10 +1,10 @@
 import type { dynamic } from "@pulumi/pulumi";
-import type { ClusterDocument } from "./document/changes";
+import type { ClusterPlanningInputs } from "./document/changes";
 import type { Outputs } from "./document/inputs";
 import { journalIdOf } from "./document/journal";
 import type { MemberGuardArgs } from "./index";
 import { memberNamesOf } from "./planning/spec";
-import { throwRefusal } from "./preview/diff";
+import { throwWithoutStackTrace } from "./preview/diff";
 
 /**
  * What the current run knows about which members of a cluster may be deleted:
@@ -20,23 +20,24 @@ type Evidence = { is: "pending" } | { is: "deleted" } | { is: "settled"; needed:
 
 const evidence = new Map<string, Evidence>();
 
-type Identity = Pick<ClusterDocument, "datastore" | "owner">;
+type Identity = Pick<ClusterPlanningInputs, "datastore" | "owner">;
 
 /** Blocks the deletion of all members of a cluster, until the run knows which members the cluster still needs. */
-export const keepAllMembers = (cluster: Identity): void => void evidence.set(journalIdOf(cluster), { is: "pending" });
+export const blockMemberDeletion = (cluster: Identity): void =>
+  void evidence.set(journalIdOf(cluster), { is: "pending" });
 
 /**
  * Allows Pulumi to delete the members that the cluster's state no longer lists. Allows nothing in two cases:
  * - The state is from a failed run.
  * - The run has not called `check` on the cluster, as in a refresh, so it cannot know about interrupted runs.
  */
-export function releaseOtherMembers(state: Outputs): void {
+export function allowDeletingRemovedMembers(state: Outputs): void {
   if (state.status === "failed" || !evidence.has(journalIdOf(state))) return;
   evidence.set(journalIdOf(state), { is: "settled", needed: memberNamesOf({ members: state.known }) });
 }
 
 /** Allows Pulumi to delete all members, because the whole cluster is being deleted. */
-export const releaseAllMembers = (cluster: Identity): void =>
+export const allowDeletingAllMembers = (cluster: Identity): void =>
   void evidence.set(journalIdOf(cluster), { is: "deleted" });
 
 /**
@@ -66,7 +67,7 @@ export const updateGuard = async (
 export async function removeGuard(_id: string, { cluster, member }: MemberGuardArgs): Promise<void> {
   const known = evidence.get(cluster);
   if (known?.is === "deleted" || (known?.is === "settled" && !known.needed.includes(member))) return;
-  throwRefusal(
+  throwWithoutStackTrace(
     `cannot delete the server and volume of ${member}, because the cluster may still need its data. ` +
       "To remove the member safely, turn `maintenance` off and run `pulumi up` without --target or --exclude. " +
       "If the cluster is already gone and you do not need the data, remove this MemberGuard with " +

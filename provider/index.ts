@@ -35,12 +35,12 @@ const guardProvider: pulumi.dynamic.ResourceProvider = {
  * What OpenStack reports about the flavors, images, networks, zones and quotas that a cluster needs. The checks skip
  * anything that OpenStack did not report.
  */
-export interface Facts {
+export interface CloudFacts {
   /** The flavors by name. Memory is in MiB, and disk in GiB. */
-  flavors: Record<string, Named<{ ram: number; vcpus: number; disk: number }> | undefined>;
-  images: Record<string, Named<{ minRam: number; minDisk: number }> | undefined>;
+  flavors: Record<string, LookupResult<{ ram: number; vcpus: number; disk: number }> | undefined>;
+  images: Record<string, LookupResult<{ minRam: number; minDisk: number }> | undefined>;
   /** The networks by name or ID, each with the IP versions of its subnets. */
-  networks: Record<string, Named<{ subnets: number[] }> | undefined>;
+  networks: Record<string, LookupResult<{ subnets: number[] }> | undefined>;
   zones?: string[];
   /** The names of all volume types, including those that only other projects may use. */
   volumeTypes?: string[];
@@ -51,10 +51,10 @@ export interface Facts {
 }
 
 /** The result of looking up a name: the resource, no match, several matches, or the reason why the lookup failed. */
-export type Named<T> = T | "none" | "several" | { unasked: string };
+export type LookupResult<T> = T | "none" | "several" | { unasked: string };
 
 /** A cluster's entries in the stack's previous state, as far as Pulumi exposes them. */
-export interface Before {
+export interface PreviousStackState {
   /** The name of the cluster's resource in the program. After a rename it differs from the cluster's name. */
   resource: string;
   /** The outputs of the cluster. */
@@ -94,11 +94,11 @@ export interface RequirementsArgs {
    * What OpenStack reports about flavors, images, networks and quotas. It is not stored, so that a change in the cloud
    * causes no diff.
    */
-  facts: pulumi.Input<Facts>;
+  facts: pulumi.Input<CloudFacts>;
   /** Deferred checks of values that are unknown when the program starts. They must pass before anything is created. */
   late: pulumi.Input<unknown>;
   /** The stack's previous state, used to refuse a change before any resource is modified. It is not stored. */
-  before?: pulumi.Input<Before>;
+  before?: pulumi.Input<PreviousStackState>;
 }
 
 /**
@@ -161,7 +161,7 @@ export interface JournalArgs {
   /** The arguments that this run is about to pass to the `Cluster` resource. */
   document: ClusterArgs;
   /** The previous state. Read, but not stored. */
-  before: pulumi.Input<Before>;
+  before: pulumi.Input<PreviousStackState>;
 }
 
 /**

@@ -1,30 +1,37 @@
 import type { dynamic } from "@pulumi/pulumi";
-import { changedProperties, type ClusterDocument, type RawProperties } from "./document/changes";
+import { changedProperties, type ClusterPlanningInputs, type RawProperties } from "./document/changes";
 import { outputsSchema, parseOrThrow, type Inputs, type Outputs } from "./document/inputs";
-import { afterInterruption, interruptedRuns } from "./document/journal";
+import { stateAfterInterruptedRuns, interruptedRuns } from "./document/journal";
 import { isUnknown, toPlainJson } from "./document/unknowns";
 import { errorMessage } from "./errors";
-import { keepAllMembers, releaseAllMembers, releaseOtherMembers } from "./guards";
+import { blockMemberDeletion, allowDeletingAllMembers, allowDeletingRemovedMembers } from "./guards";
 import type { ApprovedPlan } from "./planning/approval";
 import type { Member } from "./planning/spec";
-import { check as checkDocument } from "./preview/check";
-import { diff as diffDocument, needsNoMemberAccess, recordRefresh, throwRefusal } from "./preview/diff";
+import { checkClusterInputs } from "./preview/check";
+import { diffCluster, canUpdateWithoutSsh, markClusterRefreshed, throwWithoutStackTrace } from "./preview/diff";
 import { previewPlan } from "./preview/previewPlan";
 import { statusAfterRefresh } from "./preview/health";
-import { check as checkRequired } from "./preview/requirements";
-import { creationSteps } from "./preview/storedPlan";
-import { allowReplacements, countReplacement } from "./replacements";
+import { checkRequirementsInputs } from "./preview/requirements";
+import { planClusterCreation } from "./preview/storedPlan";
+import { allowServerReplacements, enforceServerReplacementLimit } from "./replacements";
 
 export { createGuard, removeGuard, removeJournal, updateGuard } from "./guards";
-export { check as checkJournal, create as createJournal, update as updateJournal } from "./preview/journal";
-export { create as createRequirements, update as updateRequirements } from "./preview/requirements";
+export {
+  checkJournalInputs as checkJournal,
+  createJournalResource as createJournal,
+  updateJournalResource as updateJournal,
+} from "./preview/journal";
+export {
+  createRequirementsResource as createRequirements,
+  updateRequirementsResource as updateRequirements,
+} from "./preview/requirements";
 
 /** Loads the code that connects to members. A preview does not need it. */
 const loadRunner = () => import("./run");
 
-export const checkRequirements: typeof checkRequired = (olds, news) => {
-  allowReplacements(news.document as ClusterDocument, news.replace, news.before);
-  return checkRequired(olds, news);
+export const checkRequirements: typeof checkRequirementsInputs = (olds, news) => {
+  allowServerReplacements(news.document as ClusterPlanningInputs, news.replace, news.before);
+  return checkRequirementsInputs(olds, news);
 };
 
 /** The CA certificate of each cluster in the program, keyed by the cluster's server IDs. */
@@ -54,41 +61,41 @@ function isReplacedCopy({ members, authority }: Partial<Outputs>): boolean {
 
 export function check(olds: RawProperties | undefined, news: RawProperties): Promise<dynamic.CheckResult> {
   recordCertificate((olds ?? {}) as Partial<Inputs>);
-  keepAllMembers(news as ClusterDocument);
-  return checkDocument(olds, news);
+  blockMemberDeletion(news as ClusterPlanningInputs);
+  return checkClusterInputs(olds, news);
 }
 
 export async function diff(id: string, olds: Outputs, news: RawProperties): Promise<dynamic.DiffResult> {
-  if (isUnknown(news.members)) countReplacement(olds);
-  const result = await diffDocument(id, olds, news);
+  if (isUnknown(news.members)) enforceServerReplacementLimit(olds);
+  const result = await diffCluster(id, olds, news);
   // A run may have been killed after the cluster released a member and before Pulumi deleted its server.
-  if (interruptedRuns(olds, news).length === 0) releaseOtherMembers(olds);
+  if (interruptedRuns(olds, news).length === 0) allowDeletingRemovedMembers(olds);
   return result;
 }
 
 export async function create(news: RawProperties): Promise<dynamic.CreateResult> {
   const resuming = interruptedRuns(undefined, news).length > 0;
-  const { converge } = await loadRunner();
-  const outs = await converge(news, { steps: creationSteps(news as ClusterDocument), resuming });
+  const { convergeCluster } = await loadRunner();
+  const outs = await convergeCluster(news, { steps: planClusterCreation(news as ClusterPlanningInputs), resuming });
   recordCertificate(news as Partial<Inputs>);
-  releaseOtherMembers(outs as Outputs);
-  return { id: (news as ClusterDocument).owner.cluster, outs };
+  allowDeletingRemovedMembers(outs as Outputs);
+  return { id: (news as ClusterPlanningInputs).owner.cluster, outs };
 }
 
 export async function update(_id: string, olds: Outputs, news: RawProperties): Promise<dynamic.UpdateResult> {
-  const { converge, pauseRecovery } = await loadRunner();
-  const outs = needsNoMemberAccess(olds, news, changedProperties(olds, news))
+  const { convergeCluster, pauseAutomaticRecovery } = await loadRunner();
+  const outs = canUpdateWithoutSsh(olds, news, changedProperties(olds, news))
     ? storeArguments(olds, news)
-    : await converge(news, approvedSteps(olds, news), olds);
+    : await convergeCluster(news, approvedSteps(olds, news), olds);
   // An interrupted run may have ended the previous maintenance.
   const wasPaused = olds.maintenance === true && interruptedRuns(olds, news).length === 0;
-  if (news.maintenance === true && !wasPaused) await pauseRecovery(outs as Outputs);
-  releaseOtherMembers(outs as Outputs);
+  if (news.maintenance === true && !wasPaused) await pauseAutomaticRecovery(outs as Outputs);
+  allowDeletingRemovedMembers(outs as Outputs);
   return { outs };
 }
 
 const approvedSteps = (olds: Outputs, news: RawProperties): ApprovedPlan => ({
-  steps: previewPlan(olds, news as ClusterDocument).steps,
+  steps: previewPlan(olds, news as ClusterPlanningInputs).steps,
   resuming: interruptedRuns(olds, news).length > 0,
 });
 
@@ -98,7 +105,7 @@ const approvedSteps = (olds: Outputs, news: RawProperties): ApprovedPlan => ({
  */
 const storeArguments = (olds: Outputs, news: RawProperties): RawProperties =>
   toPlainJson({
-    ...afterInterruption(olds, interruptedRuns(olds, news), (news as ClusterDocument).members),
+    ...stateAfterInterruptedRuns(olds, interruptedRuns(olds, news), (news as ClusterPlanningInputs).members),
     login: undefined,
     ...Object.fromEntries(changedProperties(olds, news).map((key) => [key, undefined])),
     ...news,
@@ -109,7 +116,7 @@ const storeArguments = (olds: Outputs, news: RawProperties): RawProperties =>
  * Observes the members for `pulumi refresh`. It never throws, and an unreachable member keeps its last observed status.
  */
 export async function read(id: string, props: Outputs): Promise<dynamic.ReadResult> {
-  recordRefresh(id);
+  markClusterRefreshed(id);
   try {
     const { refreshOutputs } = await loadRunner();
     const refreshed = (await refreshOutputs(parseOrThrow(outputsSchema, props, "state"), props)) as Outputs;
@@ -126,14 +133,14 @@ export async function read(id: string, props: Outputs): Promise<dynamic.ReadResu
  */
 export async function remove(_id: string, props: Outputs): Promise<void> {
   if (isReplacedCopy(props)) return;
-  keepAllMembers(props);
+  blockMemberDeletion(props);
   if (props.deletionProtection)
-    throwRefusal(
+    throwWithoutStackTrace(
       `cannot delete ${props.owner.cluster}, because it is protected from deletion. Set deletionProtection to false, ` +
         "run `pulumi up`, then destroy. If you only renamed its resource, give the resource " +
         `\`aliases: [{ name: "${props.owner.cluster}" }]\``,
     );
-  releaseAllMembers(props);
-  const { logKeptVolumes } = await loadRunner();
-  logKeptVolumes(props.owner.cluster, props.known);
+  allowDeletingAllMembers(props);
+  const { logVolumesOfRemovedMembers } = await loadRunner();
+  logVolumesOfRemovedMembers(props.owner.cluster, props.known);
 }

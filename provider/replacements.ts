@@ -1,8 +1,8 @@
-import type { ClusterDocument } from "./document/changes";
+import type { ClusterPlanningInputs } from "./document/changes";
 import type { Outputs } from "./document/inputs";
 import { journalIdOf } from "./document/journal";
-import type { Before } from "./index";
-import { throwRefusal } from "./preview/diff";
+import type { PreviousStackState } from "./index";
+import { throwWithoutStackTrace } from "./preview/diff";
 
 /**
  * Tracks how many server replacements the current run may make in a cluster. The limit blocks replacements that bypass
@@ -15,23 +15,27 @@ import { throwRefusal } from "./preview/diff";
 interface Allowance {
   /** The `replace` argument of this run. */
   replace: string[];
-  before?: Before;
+  before?: PreviousStackState;
   used: number;
 }
 
 const allowances = new Map<string, Allowance>();
 
 /** Records which members' servers this run may replace. */
-export function allowReplacements(cluster: ClusterDocument, replace: string[] = [], before?: Before): void {
+export function allowServerReplacements(
+  cluster: ClusterPlanningInputs,
+  replace: string[] = [],
+  before?: PreviousStackState,
+): void {
   allowances.set(journalIdOf(cluster), { replace, before, used: 0 });
 }
 
 /** Counts one server replacement. Throws if the run replaces more servers than have passed the safety checks. */
-export function countReplacement(state: Outputs): void {
+export function enforceServerReplacementLimit(state: Outputs): void {
   const allowance = allowances.get(journalIdOf(state));
   if (!allowance) return refuseIfProtected(state);
   if (++allowance.used <= replaceableMembers(state, allowance).length) return;
-  throwRefusal(
+  throwWithoutStackTrace(
     `cannot replace a server, port or volume of ${state.owner.cluster} unless its member is in \`replace\`. ` +
       "Pulumi's --replace and `pulumi state taint` skip the safety checks, so drop the flag or run " +
       "`pulumi state untaint`. Then add the member to the `replace` argument. If it is already listed, first " +
@@ -46,7 +50,7 @@ export function countReplacement(state: Outputs): void {
  */
 function refuseIfProtected({ owner, deletionProtection }: Outputs): void {
   if (!deletionProtection) return;
-  throwRefusal(
+  throwWithoutStackTrace(
     `cannot delete or replace a targeted server, port or volume, because ${owner.cluster} is protected from deletion. ` +
       "To get a new server, add its member to `replace` and run `pulumi up` without targets. To delete the cluster, " +
       "set deletionProtection to false, run `pulumi up`, then destroy",

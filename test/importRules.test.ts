@@ -134,10 +134,10 @@ describe("import rules", function () {
         if (other) forbids(file, value(`${up}/${other}`), rule);
       // Planners have stricter rules.
       if (layer !== "planning")
-        for (const other of [...layers.slice(0, index), "errors", "eventually"])
+        for (const other of [...layers.slice(0, index), "errors", "waiting"])
           if (other !== beside[layer]) allows(file, value(`${up}/${other}${layers.includes(other) ? "/any" : ""}`));
     });
-    allows("provider/preview/before.ts", 'import type { Before } from "../index"; export type { Before };');
+    allows("provider/preview/earlyChecks.ts", 'import type { Before } from "../index"; export type { Before };');
   });
 
   describe("guests are reached in one place", () => {

@@ -1,7 +1,13 @@
 import { loadCloudEntry, type CloudEntry } from "./cloudsYaml";
 import { buildTokenRequest, type AuthOptions, type TokenRequest } from "./identity";
 import { proxyForUrl } from "./proxy";
-import { booleanSetting, identitySettings, stringSetting, type Environment, type ProviderSettings } from "./settings";
+import {
+  readBooleanSettingOrEnv,
+  authOptionSources,
+  readStringSettingOrEnv,
+  type Environment,
+  type OpenStackProviderSettings,
+} from "./settings";
 import { loadTlsOptions, type TlsOptions } from "./tls";
 
 /** The credentials and connection settings for an OpenStack cloud. */
@@ -32,13 +38,13 @@ export interface Credentials extends TokenRequest {
  */
 export async function resolveCredentials(
   name?: string,
-  settings: ProviderSettings = {},
+  settings: OpenStackProviderSettings = {},
   environment: Environment = process.env,
 ): Promise<Credentials | undefined> {
-  const cloud = name || stringSetting(settings.cloud, environment, "OS_CLOUD");
+  const cloud = name || readStringSettingOrEnv(settings.cloud, environment, "OS_CLOUD");
   checkWithheldSettings(settings, name, cloud, environment);
-  if (!cloud && !stringSetting(settings.authUrl, environment, "OS_AUTH_URL")) return undefined;
-  const region = stringSetting(settings.region, environment, "OS_REGION_NAME");
+  if (!cloud && !readStringSettingOrEnv(settings.authUrl, environment, "OS_AUTH_URL")) return undefined;
+  const region = readStringSettingOrEnv(settings.region, environment, "OS_REGION_NAME");
   // The YAML parser is imported lazily, so that a preview without changes does not pay for loading it.
   const entry = cloud ? loadCloudEntry(cloud, region, environment, await import("yaml")) : {};
   try {
@@ -62,7 +68,7 @@ const describeSource = (cloud: string | undefined): string =>
 function buildCredentials(
   auth: AuthOptions,
   entry: CloudEntry,
-  settings: ProviderSettings,
+  settings: OpenStackProviderSettings,
   environment: Environment,
 ): Credentials {
   const authUrl = auth.auth_url ?? fail("auth_url is missing: set it in clouds.yaml or as OS_AUTH_URL");
@@ -71,20 +77,20 @@ function buildCredentials(
     { ...auth, system_scope: auth.system_scope ?? environment.OS_SYSTEM_SCOPE },
     entry.auth_type,
   );
-  if (!login.identity && booleanSetting(settings.allowReauth, environment, "OS_ALLOW_REAUTH") !== false)
+  if (!login.identity && readBooleanSettingOrEnv(settings.allowReauth, environment, "OS_ALLOW_REAUTH") !== false)
     fail("a token must have a scope: set project_name or project_id");
   return {
     authUrl,
     ...login,
     ...(!login.identity && { token: auth.token }),
-    interface: parseInterface(stringSetting(settings.endpointType, environment, "OS_ENDPOINT_TYPE")),
+    interface: parseInterface(readStringSettingOrEnv(settings.endpointType, environment, "OS_ENDPOINT_TYPE")),
     endpoints: parseEndpointOverrides(settings),
     tls: loadTlsOptions(
       {
-        ca: stringSetting(settings.cacertFile, environment, "OS_CACERT") ?? entry.cacert,
-        cert: stringSetting(settings.cert, environment, "OS_CERT") ?? entry.cert,
-        key: stringSetting(settings.key, environment, "OS_KEY") ?? entry.key,
-        insecure: booleanSetting(settings.insecure, environment, "OS_INSECURE") ?? entry.verify === false,
+        ca: readStringSettingOrEnv(settings.cacertFile, environment, "OS_CACERT") ?? entry.cacert,
+        cert: readStringSettingOrEnv(settings.cert, environment, "OS_CERT") ?? entry.cert,
+        key: readStringSettingOrEnv(settings.key, environment, "OS_KEY") ?? entry.key,
+        insecure: readBooleanSettingOrEnv(settings.insecure, environment, "OS_INSECURE") ?? entry.verify === false,
       },
       environment,
     ),
@@ -101,7 +107,7 @@ function buildCredentials(
  */
 const authFromEntry = (auth: AuthOptions, environment: Environment): AuthOptions =>
   Object.fromEntries(
-    Object.entries(identitySettings)
+    Object.entries(authOptionSources)
       .map(([key, [, ...variables]]) => [
         key,
         auth[key] || environment[variables.findLast((variable) => environment[variable]) ?? ""],
@@ -109,9 +115,9 @@ const authFromEntry = (auth: AuthOptions, environment: Environment): AuthOptions
       .concat([["system_scope", auth.system_scope]]),
   );
 
-function authFromSettings(settings: ProviderSettings, environment: Environment): AuthOptions {
+function authFromSettings(settings: OpenStackProviderSettings, environment: Environment): AuthOptions {
   const auth: AuthOptions = Object.fromEntries(
-    Object.entries(identitySettings).map(([key, [setting, ...variables]]) => [
+    Object.entries(authOptionSources).map(([key, [setting, ...variables]]) => [
       key,
       (settings[setting] as string | undefined) ||
         environment[variables.find((variable) => environment[variable]) ?? ""],
@@ -120,7 +126,7 @@ function authFromSettings(settings: ProviderSettings, environment: Environment):
   return {
     ...auth,
     default_domain: auth.default_domain ?? "default",
-    system_scope: booleanSetting(settings.systemScope, environment, "OS_SYSTEM_SCOPE") ? "true" : undefined,
+    system_scope: readBooleanSettingOrEnv(settings.systemScope, environment, "OS_SYSTEM_SCOPE") ? "true" : undefined,
   };
 }
 
@@ -142,12 +148,12 @@ const secretVariables: Record<string, string> = {
  * A login from clouds.yaml does not need the user and project settings, because the OpenStack plugin ignores them then.
  */
 function checkWithheldSettings(
-  { withheld = [] }: ProviderSettings,
+  { withheld = [] }: OpenStackProviderSettings,
   name: string | undefined,
   cloud: string | undefined,
   environment: Environment,
 ): void {
-  const identityNames = Object.values(identitySettings).map(([setting]) => setting);
+  const identityNames = Object.values(authOptionSources).map(([setting]) => setting);
   for (const withheldName of withheld) {
     if (
       ["provider", "cloud"].includes(withheldName)
@@ -189,7 +195,7 @@ function parseInterface(endpointType = "public"): string {
 
 function parseEndpointOverrides({
   endpointOverrides: configured,
-}: ProviderSettings): Record<string, string> | undefined {
+}: OpenStackProviderSettings): Record<string, string> | undefined {
   try {
     return typeof configured === "string" ? (JSON.parse(configured || "{}") as Record<string, string>) : configured;
   } catch {

@@ -1,7 +1,7 @@
 import { errorMessage } from "../errors";
-import { eventually } from "../eventually";
-import { CloudFailed, isOutage, type OpenStackClient } from "./openstack";
-import { isSameKey } from "../security/sshKeys";
+import { waitUntil } from "../waiting";
+import { CloudFailed, isTransientApiError, type OpenStackClient } from "./openstack";
+import { isSamePublicKey } from "../security/sshKeys";
 import type { ServerPlacement } from "./placement";
 
 /** A server's details, as reported by Nova. */
@@ -29,7 +29,7 @@ export const isServerIdle = ({ status, task }: Server): boolean =>
  * The Nova operations that this provider performs itself, one server at a time. Pulumi's OpenStack resources would
  * apply them to all servers at once. Each operation resumes where an interrupted run left off.
  */
-export interface Cloud {
+export interface NovaClient {
   server(id: string): Promise<Server>;
   /** Resizes a server to another flavor. Nova stops and restarts the server to do so. */
   resize(id: string, flavor: string, log: (line: string) => void): Promise<void>;
@@ -75,7 +75,7 @@ interface ServerResponse {
 }
 
 /** Thrown when a name does not identify exactly one image. */
-export class UnknownImage extends Error {}
+export class ImageLookupError extends Error {}
 
 type Log = (line: string) => void;
 
@@ -91,9 +91,9 @@ interface ServerChange {
   gaveUp: string;
 }
 
-export const createNovaClient = (openstack: OpenStackClient): Cloud => new Nova(openstack);
+export const createNovaClient = (openstack: OpenStackClient): NovaClient => new Nova(openstack);
 
-class Nova implements Cloud {
+class Nova implements NovaClient {
   constructor(private readonly openstack: OpenStackClient) {}
 
   async server(id: string): Promise<Server> {
@@ -143,7 +143,7 @@ class Nova implements Cloud {
     const path = `/images?name=${encodeURIComponent(name)}&status=active`;
     const { images } = (await this.openstack.get("image", path)) as { images: { id: string }[] };
     if (images.length !== 1)
-      throw new UnknownImage(
+      throw new ImageLookupError(
         `the cloud has ${images.length === 0 ? "no image" : "several images"} named ${JSON.stringify(name)}; list the available images with \`openstack image list\``,
       );
     return images[0]!.id;
@@ -155,7 +155,7 @@ class Nova implements Cloud {
       if (error instanceof CloudFailed && error.code === 404) return undefined;
       throw error;
     })) as { keypair: { public_key: string } } | undefined;
-    if (existing && isSameKey(existing.keypair.public_key, publicKey)) return;
+    if (existing && isSamePublicKey(existing.keypair.public_key, publicKey)) return;
     // Nova cannot update a key pair, so it is recreated. Existing servers keep the key that they already have.
     if (existing) await this.openstack.delete("compute", path);
     await this.openstack.post("compute", "/os-keypairs", { keypair: { name: keyPair, public_key: publicKey } });
@@ -254,9 +254,9 @@ class Nova implements Cloud {
 
 /** Polls a Nova operation until it is done. API outages are tolerated, because the operation may still be running. */
 const pollThroughOutages = (description: string, log: Log, check: () => Promise<true | string>): Promise<void> =>
-  eventually(description, { seconds: operationTimeoutSeconds, every: 500, log }, () =>
+  waitUntil(description, { seconds: operationTimeoutSeconds, every: 500, log }, () =>
     check().catch((error) => {
-      if (isOutage(error)) return errorMessage(error);
+      if (isTransientApiError(error)) return errorMessage(error);
       throw error;
     }),
   );

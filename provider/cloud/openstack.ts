@@ -1,9 +1,9 @@
 import type { Dispatcher } from "undici";
 import {
   findEndpoint,
-  discoveredV3Url,
+  findKeystoneV3Url,
   versionDiscoveryUrl,
-  explicitV3Url,
+  authUrlIfKeystoneV3,
   type ServiceCatalogue,
   type KeystoneVersions,
 } from "./catalogue";
@@ -15,7 +15,7 @@ const requestTimeoutSeconds = 60;
 /** A token is renewed when it expires within this many milliseconds. */
 const renewMarginMs = 60_000;
 
-export type Service = "compute" | "image";
+export type OpenStackServiceType = "compute" | "image";
 type Method = "GET" | "POST" | "DELETE";
 
 /** An error response from OpenStack. The message names the request and quotes the cloud's explanation. */
@@ -36,7 +36,7 @@ export class CloudUnreachable extends Error {
 }
 
 /** Checks whether an error is probably temporary: no response, a server error, or rate limiting. */
-export const isOutage = (error: unknown): boolean =>
+export const isTransientApiError = (error: unknown): boolean =>
   error instanceof CloudUnreachable || (error instanceof CloudFailed && (error.code >= 500 || error.code === 429));
 
 interface Token {
@@ -54,23 +54,23 @@ export class OpenStackClient {
   constructor(private readonly credentials: Credentials) {}
 
   /** Sends a GET request. Returns the parsed response, or undefined if its body is empty. */
-  async get(service: Service, path: string): Promise<unknown> {
+  async get(service: OpenStackServiceType, path: string): Promise<unknown> {
     return this.call(service, "GET", path);
   }
 
   /** Sends a POST request. Returns the parsed response, or undefined if its body is empty. */
-  async post(service: Service, path: string, body: object): Promise<unknown> {
+  async post(service: OpenStackServiceType, path: string, body: object): Promise<unknown> {
     return this.call(service, "POST", path, { body });
   }
 
   /** Sends a DELETE request. */
-  async delete(service: Service, path: string): Promise<void> {
+  async delete(service: OpenStackServiceType, path: string): Promise<void> {
     await this.call(service, "DELETE", path);
   }
 
   /** Sends an authenticated request. If the token is rejected, logs in again and retries once. */
   private async call(
-    service: Service,
+    service: OpenStackServiceType,
     method: Method,
     path: string,
     { body, isSecond: isRetry = false }: { body?: object; isSecond?: boolean } = {},
@@ -131,7 +131,7 @@ export class OpenStackClient {
     if (statusCode >= 400)
       throw new CloudFailed(`a login at ${keystone}`, statusCode, this.redactedErrorMessage(responseBody));
     const { token } = JSON.parse(responseBody) as { token: { expires_at: string; catalog: ServiceCatalogue } };
-    const fromCatalogue = (service: Service) =>
+    const fromCatalogue = (service: OpenStackServiceType) =>
       findEndpoint(token.catalog, service, endpointInterface, region)?.replace(/\/+$/, "");
     const endpoints = { compute: fromCatalogue("compute"), image: fromCatalogue("image")?.replace(/(\/v2)?$/, "/v2") };
     for (const service of ["compute", "image"] as const)
@@ -142,7 +142,7 @@ export class OpenStackClient {
   /** Returns the URL of Keystone's v3 API. Uses version discovery if the configured URL has no version. */
   private async keystoneUrl(): Promise<string> {
     const { authUrl } = this.credentials;
-    const explicitUrl = explicitV3Url(authUrl);
+    const explicitUrl = authUrlIfKeystoneV3(authUrl);
     if (explicitUrl !== undefined) return explicitUrl;
     const { statusCode, answer: responseBody } = await this.send(versionDiscoveryUrl(authUrl), "GET", {});
     if (statusCode >= 400)
@@ -151,7 +151,7 @@ export class OpenStackClient {
         statusCode,
         this.redactedErrorMessage(responseBody),
       );
-    return discoveredV3Url(JSON.parse(responseBody) as KeystoneVersions, authUrl);
+    return findKeystoneV3Url(JSON.parse(responseBody) as KeystoneVersions, authUrl);
   }
 
   /** Returns the error message in a response, with secrets redacted: the cloud or a proxy may echo the request. */

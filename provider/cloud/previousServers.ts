@@ -1,6 +1,6 @@
-import type { Cloud } from "./nova";
+import type { NovaClient } from "./nova";
 import { errorMessage, Refused } from "../errors";
-import { missingCredentialsRemedy } from "./serverUpdater";
+import { missingCredentialsAdvice } from "./serverUpdater";
 import { CloudFailed } from "./openstack";
 import type { Member } from "../planning/spec";
 
@@ -11,7 +11,7 @@ import type { Member } from "../planning/spec";
  */
 export async function refuseIfPreviousServersExist(
   { members, known = [] }: { members: Member[]; known?: Member[] },
-  cloud: () => Promise<Cloud | undefined>,
+  cloud: () => Promise<NovaClient | undefined>,
 ): Promise<void> {
   const isReused = (previous: Member) =>
     members.some(
@@ -32,10 +32,10 @@ export async function refuseIfPreviousServersExist(
 /** Returns the reason why a previous server may still exist, or undefined if Nova confirms that it is gone. */
 async function checkServerGone(
   { name, server }: Member,
-  cloud: () => Promise<Cloud | undefined>,
+  cloud: () => Promise<NovaClient | undefined>,
 ): Promise<string | undefined> {
   const nova = await cloud().catch(() => undefined);
-  if (!nova) return `cannot look up the server ${server} of ${name}: ${missingCredentialsRemedy}`;
+  if (!nova) return `cannot look up the server ${server} of ${name}: ${missingCredentialsAdvice}`;
   return nova.server(server).then(
     ({ status }) => `the server ${server} of ${name} still exists (${status})`,
     (error) =>

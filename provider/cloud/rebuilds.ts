@@ -1,16 +1,16 @@
 import type { Outputs } from "../document/inputs";
-import { imageOf, unknownFlavorOrImage } from "../document/servers";
+import { requestedImageOf, unknownFlavorOrImage } from "../document/servers";
 import type { Member } from "../planning/spec";
-import { recordedServerSpecs, missingCredentialsRemedy } from "./serverUpdater";
-import { UnknownImage, type Cloud } from "./nova";
+import { storedFlavorsAndImages, missingCredentialsAdvice } from "./serverUpdater";
+import { ImageLookupError, type NovaClient } from "./nova";
 
 /** The part of the stored state that records the images of a cluster's servers. */
-export type RecordedImages = Pick<Outputs, "known" | "servers" | "images">;
+export type StoredServerImages = Pick<Outputs, "known" | "servers" | "images">;
 
 /** The extra information that `pulumi up` has for deciding whether a server was rebuilt. A refresh lacks it. */
-export interface UpdateContext {
+export interface RebuildDetectionContext {
   /** The state exactly as Pulumi stored it, before an interrupted run caused any image to be marked as unknown. */
-  stored: RecordedImages;
+  stored: StoredServerImages;
   /** The image that the program requests. */
   wanted?: string;
 }
@@ -26,14 +26,14 @@ export interface UpdateContext {
  */
 export async function hostKeysAfterRebuild(
   member: Member,
-  state: RecordedImages,
-  nova: Cloud | undefined,
-  change?: UpdateContext,
+  state: StoredServerImages,
+  nova: NovaClient | undefined,
+  change?: RebuildDetectionContext,
 ): Promise<string[] | undefined> {
-  const recorded = recordedServerSpecs([member], state).images[member.name];
+  const recorded = storedFlavorsAndImages([member], state).images[member.name];
   if (recorded === undefined) return undefined;
   if (!nova)
-    throw new Error(`To verify a new SSH host key against the server's console log, ${missingCredentialsRemedy}`);
+    throw new Error(`To verify a new SSH host key against the server's console log, ${missingCredentialsAdvice}`);
   const { image } = await nova.server(member.server);
   // A server that boots from a volume is never rebuilt.
   if (image === undefined) return undefined;
@@ -53,22 +53,23 @@ export async function hostKeysAfterRebuild(
 async function imageProvesRebuild(
   member: Member,
   recorded: string,
-  { stored, wanted }: UpdateContext,
+  { stored, wanted }: RebuildDetectionContext,
   hasImage: (name: string | undefined) => Promise<boolean>,
 ): Promise<boolean> {
-  const storedImage = recordedServerSpecs([member], stored).images[member.name];
+  const storedImage = storedFlavorsAndImages([member], stored).images[member.name];
   // A run that failed during a rebuild has stored the image that it requested.
-  if (storedImage === unknownFlavorOrImage) return (await hasImage(imageOf(stored.servers))) || hasImage(wanted);
+  if (storedImage === unknownFlavorOrImage)
+    return (await hasImage(requestedImageOf(stored.servers))) || hasImage(wanted);
   // A killed run has stored nothing, so any change of image is attributed to it.
   return recorded === unknownFlavorOrImage ? !(await hasImage(storedImage)) : hasImage(wanted);
 }
 
 /** Checks whether the named image has this ID. Returns false if the image has been deleted or the name is ambiguous. */
-async function imageHasId(nova: Cloud, id: string, name: string | undefined): Promise<boolean> {
+async function imageHasId(nova: NovaClient, id: string, name: string | undefined): Promise<boolean> {
   try {
     return name !== undefined && (await nova.imageId(name)) === id;
   } catch (error) {
-    if (error instanceof UnknownImage) return false;
+    if (error instanceof ImageLookupError) return false;
     throw error;
   }
 }

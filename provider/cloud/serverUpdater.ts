@@ -1,14 +1,14 @@
-import { isServerIdle, type Cloud } from "./nova";
+import { isServerIdle, type NovaClient } from "./nova";
 import { errorMessage, Refused } from "../errors";
-import { eventually } from "../eventually";
-import { flavorOf, imageOf, unknownFlavorOrImage } from "../document/servers";
+import { waitUntil } from "../waiting";
+import { requestedFlavorOf, requestedImageOf, unknownFlavorOrImage } from "../document/servers";
 import type { PendingServerChanges, Member } from "../planning/spec";
 
 /**
  * The flavor and the image last applied to each member's server, by member name. A value is `unknownFlavorOrImage` if
  * the outcome of the last resize or rebuild is unknown.
  */
-export interface AppliedServerSpecs {
+export interface AppliedFlavorsAndImages {
   flavors: Record<string, string>;
   images: Record<string, string>;
 }
@@ -28,7 +28,7 @@ interface PreviousState {
  * applied, its inputs are used instead. New and replaced servers are omitted, because they already have the desired
  * flavor and image.
  */
-export function recordedServerSpecs(members: Member[], olds?: PreviousState): AppliedServerSpecs {
+export function storedFlavorsAndImages(members: Member[], olds?: PreviousState): AppliedFlavorsAndImages {
   const keptMembers = members.filter(({ name, server }) =>
     olds?.known.some((old) => old.name === name && old.server === server),
   );
@@ -40,8 +40,8 @@ export function recordedServerSpecs(members: Member[], olds?: PreviousState): Ap
       }),
     );
   return {
-    flavors: collect((name) => olds!.flavors?.[name] ?? flavorOf(olds!.servers, name)),
-    images: collect((name) => olds!.images?.[name] ?? imageOf(olds!.servers)),
+    flavors: collect((name) => olds!.flavors?.[name] ?? requestedFlavorOf(olds!.servers, name)),
+    images: collect((name) => olds!.images?.[name] ?? requestedImageOf(olds!.servers)),
   };
 }
 
@@ -51,7 +51,7 @@ export function recordedServerSpecs(members: Member[], olds?: PreviousState): Ap
  */
 export function findPendingServerChanges(
   names: string[],
-  given: AppliedServerSpecs,
+  given: AppliedFlavorsAndImages,
   servers: Record<string, unknown>,
 ): PendingServerChanges {
   const pending = (given: Record<string, string>, desiredOf: (name: string) => string | undefined) =>
@@ -62,17 +62,17 @@ export function findPendingServerChanges(
       }),
     );
   return {
-    resize: pending(given.flavors, (name) => flavorOf(servers, name)),
-    rebuild: pending(given.images, () => imageOf(servers)),
+    resize: pending(given.flavors, (name) => requestedFlavorOf(servers, name)),
+    rebuild: pending(given.images, () => requestedImageOf(servers)),
   };
 }
 
 /** The remedy to suggest when an operation needs Nova and no credentials are set. */
-export const missingCredentialsRemedy =
+export const missingCredentialsAdvice =
   "provide OpenStack credentials where `pulumi` runs: OS_CLOUD with a clouds.yaml, OS_AUTH_URL and the related variables, or the `cloud` argument";
 
 /** Checks whether a server has the desired flavor or image. */
-type Comparison = (nova: Cloud, server: string, desired: string) => Promise<boolean>;
+type Comparison = (nova: NovaClient, server: string, desired: string) => Promise<boolean>;
 
 /**
  * Checks whether a server has the desired flavor. Throws if that flavor has a smaller disk, which Nova would reject.
@@ -101,8 +101,8 @@ export class ServerUpdater {
   constructor(
     private readonly members: Member[],
     private readonly servers: Record<string, unknown>,
-    readonly given: AppliedServerSpecs,
-    private readonly cloud: () => Promise<Cloud | undefined>,
+    readonly given: AppliedFlavorsAndImages,
+    private readonly cloud: () => Promise<NovaClient | undefined>,
   ) {}
 
   /**
@@ -114,15 +114,15 @@ export class ServerUpdater {
    */
   async pending(unreached: string[] = []): Promise<PendingServerChanges> {
     const [resize, rebuild] = await Promise.all([
-      this.differences("flavors", (name) => flavorOf(this.servers, name), hasFlavor),
-      this.differences("images", () => imageOf(this.servers), hasImage, unreached),
+      this.differences("flavors", (name) => requestedFlavorOf(this.servers, name), hasFlavor),
+      this.differences("images", () => requestedImageOf(this.servers), hasImage, unreached),
     ]);
     return { resize, rebuild };
   }
 
   /** Returns the desired flavor or image, by member name, for each server that does not have it yet. */
   private async differences(
-    field: keyof AppliedServerSpecs,
+    field: keyof AppliedFlavorsAndImages,
     desiredOf: (name: string) => string | undefined,
     matches: Comparison,
     unrecorded: string[] = [],
@@ -145,13 +145,13 @@ export class ServerUpdater {
 
   /** Resizes a server to the desired flavor. */
   async resize(member: Member, log: (line: string) => void): Promise<void> {
-    const flavor = flavorOf(this.servers, member.name)!;
+    const flavor = requestedFlavorOf(this.servers, member.name)!;
     await this.applyAndRecord("flavors", member, flavor, (nova) => nova.resize(member.server, flavor, log));
   }
 
   /** Rebuilds a server with the desired image. Returns the new host keys that its console shows. */
   async rebuild(member: Member, log: (line: string) => void): Promise<string[]> {
-    const image = imageOf(this.servers)!;
+    const image = requestedImageOf(this.servers)!;
     const { name, server } = member;
     const nova = await this.nova(name);
     const before = await nova.hostKeys(server);
@@ -164,7 +164,7 @@ export class ServerUpdater {
       return [];
     }
     let keys: string[] = [];
-    await eventually(
+    await waitUntil(
       "the console log to show the new host keys",
       { seconds: hostKeysTimeoutSeconds, every: 1000, log },
       async () => {
@@ -181,10 +181,10 @@ export class ServerUpdater {
    * unchanged.
    */
   private async applyAndRecord(
-    field: keyof AppliedServerSpecs,
+    field: keyof AppliedFlavorsAndImages,
     { name, server }: Member,
     desired: string,
-    action: (nova: Cloud) => Promise<void>,
+    action: (nova: NovaClient) => Promise<void>,
   ): Promise<void> {
     const nova = await this.nova(name);
     const given = this.given[field];
@@ -219,13 +219,13 @@ export class ServerUpdater {
       if (typeof publicKey === "string" && keyPair !== undefined) await nova.setKeyPair(keyPair, publicKey);
   }
 
-  private async nova(name: string): Promise<Cloud> {
+  private async nova(name: string): Promise<NovaClient> {
     const cloud = await this.cloud();
     if (!cloud)
       throw new Refused(
         "cannot change a server's flavor, image or key without access to Nova",
         `no OpenStack credentials were found, and such a change is pending for ${name}`,
-        missingCredentialsRemedy,
+        missingCredentialsAdvice,
       );
     return cloud;
   }

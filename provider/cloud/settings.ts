@@ -1,5 +1,5 @@
 /** The OpenStack provider's login settings, with the names that they have in Pulumi's configuration. */
-export interface ProviderSettings {
+export interface OpenStackProviderSettings {
   cloud?: string;
   authUrl?: string;
   region?: string;
@@ -27,7 +27,7 @@ export type Environment = Record<string, string | undefined>;
  * The alternative sources of each key in the `auth` section of clouds.yaml. Each value lists the OpenStack provider
  * setting first, and then the environment variables.
  */
-export const identitySettings: Record<string, [string, ...string[]]> = {
+export const authOptionSources: Record<string, [string, ...string[]]> = {
   auth_url: ["authUrl", "OS_AUTH_URL"],
   token: ["token", "OS_TOKEN", "OS_AUTH_TOKEN"],
   username: ["userName", "OS_USERNAME"],
@@ -51,14 +51,14 @@ export const identitySettings: Record<string, [string, ...string[]]> = {
  * Returns an OpenStack provider setting, or its environment variable if the setting is undefined. An empty string is
  * returned as undefined, so an empty setting disables the variable.
  */
-export const stringSetting = (
+export const readStringSettingOrEnv = (
   setting: string | undefined,
   environment: Environment,
   variable: string,
 ): string | undefined => (setting ?? environment[variable]) || undefined;
 
 /** Parses a boolean setting, or else its environment variable. Accepts the same spellings as the OpenStack plugin. */
-export function booleanSetting(
+export function readBooleanSettingOrEnv(
   setting: boolean | string | undefined,
   environment: Environment,
   variable: string,

@@ -1,14 +1,14 @@
 import type { Datastore } from "../datastores/datastore";
 import type { MemberStatus } from "../member/status";
 import {
-  pendingChangesExcept,
-  deferredByCanary,
-  stillDeferredByCanary,
-  maskDeferredChanges,
+  omitServerChangesOfMembers,
+  membersWaitingForCanary,
+  membersWaitingForResumedCanary,
+  hideChangesWaitingForCanary,
 } from "../planning/rollout";
 import type { Step } from "../planning/step";
-import { noServerChanges, type Desired } from "../planning/spec";
-import { defaultAuthorities, isRotatingAuthorities } from "../security/authorities";
+import { noServerChanges, type DesiredClusterState } from "../planning/spec";
+import { defaultCaNames, isRotatingAuthorities } from "../security/authorities";
 
 /** The steps of one run. */
 export interface Plan<Action extends string = string> {
@@ -34,13 +34,13 @@ export interface RolloutState {
  */
 export function planCluster<Options, Status extends MemberStatus, Action extends string>(
   datastore: Pick<Datastore<Options, Status, Action>, "plan">,
-  desired: Desired<Options>,
+  desired: DesiredClusterState<Options>,
   observed: Record<string, Status>,
   rollout: RolloutState = {},
 ): Plan<Action> {
   const deferred = rollout.deferred ?? deferredMembers(desired, observed, rollout);
-  const pending = pendingChangesExcept(deferred, desired.pending ?? noServerChanges);
-  return { steps: datastore.plan({ ...desired, pending }, maskDeferredChanges(deferred, observed)), deferred };
+  const pending = omitServerChangesOfMembers(deferred, desired.pending ?? noServerChanges);
+  return { steps: datastore.plan({ ...desired, pending }, hideChangesWaitingForCanary(deferred, observed)), deferred };
 }
 
 /**
@@ -48,10 +48,10 @@ export function planCluster<Options, Status extends MemberStatus, Action extends
  * because all members must trust the same CAs.
  */
 function deferredMembers(
-  { members, canary, authorities = defaultAuthorities, pending = noServerChanges }: Desired,
+  { members, canary, authorities = defaultCaNames, pending = noServerChanges }: DesiredClusterState,
   observed: Record<string, MemberStatus>,
   { resuming }: RolloutState,
 ): string[] {
   if (!canary || isRotatingAuthorities(authorities, observed)) return [];
-  return (resuming ? stillDeferredByCanary : deferredByCanary)(members, observed, pending);
+  return (resuming ? membersWaitingForResumedCanary : membersWaitingForCanary)(members, observed, pending);
 }

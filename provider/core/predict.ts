@@ -1,7 +1,7 @@
 import type { Severity } from "../member/preflight";
-import type { StatusModel } from "../member/model";
+import type { StatusPredictionModel } from "../member/model";
 import type { MemberStatus } from "../member/status";
-import { omitDefaultAuthorities } from "../security/authorities";
+import { omitDefaultCaNames } from "../security/authorities";
 
 /**
  * Predicts the members' statuses for a preview, starting from the statuses stored by the last run or refresh:
@@ -10,8 +10,8 @@ import { omitDefaultAuthorities } from "../security/authorities";
  * - A member that was never reached is assumed to be a new server. The exception is a member that is being removed from
  *   a running cluster, which is assumed to be healthy.
  */
-export function assumeStatuses<Status extends MemberStatus>(
-  model: StatusModel<Status>,
+export function predictMemberStatuses<Status extends MemberStatus>(
+  model: StatusPredictionModel<Status>,
   members: string[],
   stored: Record<string, Status | undefined>,
   leaving: string[] = [],
@@ -30,12 +30,14 @@ export function assumeStatuses<Status extends MemberStatus>(
 }
 
 /** Returns the statuses of a cluster that was shut down cleanly. */
-export const stoppedStatuses = <Status>(model: StatusModel<Status>, members: string[]): Record<string, Status> =>
-  Object.fromEntries(members.map((name) => [name, model.stopped(name, members)]));
+export const predictStoppedStatuses = <Status>(
+  model: StatusPredictionModel<Status>,
+  members: string[],
+): Record<string, Status> => Object.fromEntries(members.map((name) => [name, model.stopped(name, members)]));
 
 /** Removes the volatile fields from observed statuses, so that they can be stored in Pulumi's state. */
 export function toStoredStatuses<Status extends MemberStatus>(
-  model: StatusModel<Status>,
+  model: StatusPredictionModel<Status>,
   observed: Record<string, Status>,
 ): Record<string, Status> {
   const all = Object.entries(observed);
@@ -43,15 +45,15 @@ export function toStoredStatuses<Status extends MemberStatus>(
     const volatile = model.volatileFields(status, all);
     return Object.fromEntries(Object.entries(status).filter(([key]) => !volatile.includes(key))) as Status;
   };
-  return Object.fromEntries(all.map(([name, status]) => [name, omitDefaultAuthorities(withoutVolatileFields(status))]));
+  return Object.fromEntries(all.map(([name, status]) => [name, omitDefaultCaNames(withoutVolatileFields(status))]));
 }
 
 /**
  * Returns the members with new servers, which need preflight checks. Each is mapped to the highest severity that a
  * failed check may have: `error` for a member without data, and `warning` for a member with data.
  */
-export function newHosts<Status extends MemberStatus>(
-  model: StatusModel<Status>,
+export function preflightSeverityByNewServer<Status extends MemberStatus>(
+  model: StatusPredictionModel<Status>,
   members: string[],
   observed: Record<string, Status>,
 ): Record<string, Severity> {

@@ -4,12 +4,12 @@ import type { Guest } from "../guest/guest";
 import type { MachineRequirements } from "../guest/machine";
 import type { RunContext } from "../member/runContext";
 import type { UnknownSetting } from "../member/knownSettings";
-import type { StatusModel } from "../member/model";
+import type { StatusPredictionModel } from "../member/model";
 import type { MemberStatus } from "../member/status";
 import type { ApprovalRules } from "../planning/approval";
 import type { Step } from "../planning/step";
-import type { Member, Desired } from "../planning/spec";
-import type { Software } from "../planning/versions";
+import type { Member, DesiredClusterState } from "../planning/spec";
+import type { VendorAndVersion } from "../planning/versions";
 
 /** The interface that each kind of database implements, so that the provider can manage its clusters. */
 export interface Datastore<Options, Status extends MemberStatus, Action extends string> {
@@ -19,14 +19,14 @@ export interface Datastore<Options, Status extends MemberStatus, Action extends 
   /** Returns a member's current status. Changes nothing. */
   observe(cluster: RunContext<Options>, member: Member): Promise<Status>;
   /** Predicts the members' statuses in a preview, which cannot connect to them. */
-  model: StatusModel<Status>;
+  model: StatusPredictionModel<Status>;
   /**
    * Returns the ordered steps that lead from the observed state to the desired state. Throws `Refused` if no safe plan
    * exists. `observed` includes the members that are being removed.
    *
    * This function must be pure. Only `planCluster` calls it.
    */
-  plan(desired: Desired<Options>, observed: Record<string, Status>): Step<Action>[];
+  plan(desired: DesiredClusterState<Options>, observed: Record<string, Status>): Step<Action>[];
   disruption: DisruptionRules<Status>;
   actions: Actions<Options, Action>;
   cli: Commands<Options>;
@@ -43,7 +43,7 @@ interface OptionRules<Options, Status> {
   /** Returns the reason why this change of options is incompatible with the existing data, or undefined. */
   checkChange?(before: Options, after: Options): string | undefined;
   /** Returns the setting names that the desired database version may not recognize, without querying a database. */
-  unknownSettings?(names: string[], software: Software): UnknownSetting[];
+  unknownSettings?(names: string[], software: VendorAndVersion): UnknownSetting[];
   /** Returns the status that a member would report if the arguments had changed but the member had not been updated. */
   withPendingChange(status: Status, change: ArgumentChange<Options>): Status;
 }
@@ -69,7 +69,7 @@ interface Actions<Options, Action extends string> {
 /** The datastore-specific parts of the `status` and `client` CLI commands. */
 interface Commands<Options> {
   /** Returns a member's row for the `status` command. Changes nothing. */
-  report(cluster: RunContext<Options>, member: Member): Promise<MemberReport>;
+  report(cluster: RunContext<Options>, member: Member): Promise<MemberStatusRow>;
   /** Runs the user's database command as the administrator, and returns its output. */
   command(cluster: RunContext<Options>, guest: Guest, args: string[]): Promise<string>;
   /** Returns the command that pipes standard input, such as a dump, into the database. Omit it if unsupported. */
@@ -77,7 +77,7 @@ interface Commands<Options> {
 }
 
 /** One member's row in the output of the `status` command. */
-export interface MemberReport {
+export interface MemberStatusRow {
   /** The member's role in its cluster, in one word. */
   role: string;
   /** The member's state, in the database's own terms. */

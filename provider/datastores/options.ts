@@ -1,34 +1,36 @@
 import { z } from "zod";
 
 /** Returns zod's `error` option for a message of the form "must be DESCRIPTION". */
-export const mustBe = (description: string): { error: string } => ({ error: `must be ${description}` });
+export const mustBeError = (description: string): { error: string } => ({ error: `must be ${description}` });
 
 /** The schema of `restartTrigger`, which all datastores accept. Changing its value restarts the members. */
-export const restartTrigger: z.ZodOptional<z.ZodString> = z
-  .string(mustBe("a string. Changing it restarts the members, one at a time"))
+export const restartTriggerSchema: z.ZodOptional<z.ZodString> = z
+  .string(mustBeError("a string. Changing it restarts the members, one at a time"))
   .optional();
 
 /** The schema of `upgradeTrigger`. Changing its value upgrades the database packages. */
-export const upgradeTrigger: z.ZodOptional<z.ZodString> = z
-  .string(mustBe("a string. Changing it upgrades the database packages to their latest release, one member at a time"))
+export const upgradeTriggerSchema: z.ZodOptional<z.ZodString> = z
+  .string(
+    mustBeError("a string. Changing it upgrades the database packages to their latest release, one member at a time"),
+  )
   .optional();
 
 /** The schema of `packages`: the apt repository to install the database from, instead of the image's default ones. */
 export const packageSourceSchema = z
   .strictObject(
     {
-      source: z.string().regex(/^deb\s+\S/, mustBe("an apt source line, such as deb https://… bookworm main")),
+      source: z.string().regex(/^deb\s+\S/, mustBeError("an apt source line, such as deb https://… bookworm main")),
       key: z
         .string()
-        .regex(/^https:\/\/|BEGIN PGP PUBLIC KEY BLOCK/, mustBe("an ASCII-armored public key, or its https URL")),
+        .regex(/^https:\/\/|BEGIN PGP PUBLIC KEY BLOCK/, mustBeError("an ASCII-armored public key, or its https URL")),
     },
-    mustBe("an object with source and key"),
+    mustBeError("an object with source and key"),
   )
   .optional();
 
 /** Returns the schema of a major version. `example` appears in its error message. */
 export function majorVersionSchema(example: string): z.ZodOptional<z.ZodString> {
-  const message = mustBe(
+  const message = mustBeError(
     `a major version such as "${example}", as a string. Omit it to use the version that the image's package sources offer`,
   );
   return z

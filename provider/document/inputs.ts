@@ -22,7 +22,7 @@ export type SshAccess = z.infer<typeof access>;
 const certificateAndKey = z.strictObject({ certificate: z.string(), key: z.string() });
 /** The CA that signs the members' certificates, and the other trusted CAs in the order of `authorities`. */
 const authority = certificateAndKey.extend({ trusted: z.array(certificateAndKey).optional() });
-export type Authority = z.infer<typeof authority>;
+export type CertificateAuthority = z.infer<typeof authority>;
 
 /** One server of a cluster. */
 const member = z.strictObject({ name: z.string(), address: z.string(), server: z.string(), volume: z.string() });

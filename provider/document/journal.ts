@@ -1,6 +1,6 @@
-import type { ClusterDocument, RawProperties } from "./changes";
-import type { Authority, Inputs, JournalEntry, Outputs } from "./inputs";
-import { flavorOf, imageOf, unknownFlavorOrImage } from "./servers";
+import type { ClusterPlanningInputs, RawProperties } from "./changes";
+import type { CertificateAuthority, Inputs, JournalEntry, Outputs } from "./inputs";
+import { requestedFlavorOf, requestedImageOf, unknownFlavorOrImage } from "./servers";
 import { toPlainJson } from "./unknowns";
 import { membersWithSwappedVolume } from "./volumes";
 
@@ -23,7 +23,7 @@ export interface Journal {
   /** Earlier runs that may have been interrupted, oldest first. */
   earlier: JournalEntry[];
   /** Newly created CAs, by name. Saving them here keeps a killed run from losing a CA that members already trust. */
-  authorities?: Record<string, Authority>;
+  authorities?: Record<string, CertificateAuthority>;
 }
 
 /** Returns the ID of a cluster within its stack, `DATASTORE/NAME`. Its `Journal` resource has the same ID. */
@@ -31,7 +31,7 @@ export const journalIdOf = ({ datastore, owner }: Pick<Inputs, "datastore" | "ow
   `${datastore}/${owner.cluster}`;
 
 /** Picks from a cluster's inputs the arguments that its `Journal` resource records. */
-export function runArgumentsOf(document: RawProperties): RunArguments {
+export function pickJournaledArguments(document: RawProperties): RunArguments {
   const { members, options, servers, access, rootPassword, formerPasswords, authorities } = document as Inputs;
   const { state, maintenance, forget, replace, recovery } = document as Inputs;
   return toPlainJson({
@@ -41,13 +41,13 @@ export function runArgumentsOf(document: RawProperties): RunArguments {
 }
 
 /** Returns all entries of a journal, including the current one. */
-export const entriesOf = ({ revision, current, earlier }: Journal): JournalEntry[] => [
+export const allJournalEntries = ({ revision, current, earlier }: Journal): JournalEntry[] => [
   ...earlier,
   { revision, arguments: current },
 ];
 
 /** Returns the journal entries newer than `revision`. Runs in maintenance mode are skipped, as they change nothing. */
-export const entriesAfter = (revision: number | undefined, entries: JournalEntry[]): JournalEntry[] =>
+export const entriesAfterRevision = (revision: number | undefined, entries: JournalEntry[]): JournalEntry[] =>
   entries.filter((entry) => entry.revision > (revision ?? 0) && entry.arguments.maintenance !== true);
 
 /** Returns the arguments of the runs that were interrupted since the stored state was written, oldest first. */
@@ -55,7 +55,7 @@ export function interruptedRuns(
   stored: Partial<Pick<Outputs, "revision" | "known">> | undefined,
   { unfinished = [] }: Pick<Inputs, "unfinished">,
 ): RunArguments[] {
-  const runs = entriesAfter(stored?.revision, unfinished).map((entry) => entry.arguments);
+  const runs = entriesAfterRevision(stored?.revision, unfinished).map((entry) => entry.arguments);
   // A run that gives a member a different volume is recorded in the journal, but refused before it changes anything.
   // Counting it as interrupted would let the next run skip that refusal. After a real interruption, however, such a run
   // is not refused. So skip these runs only at the start of the list.
@@ -64,7 +64,10 @@ export function interruptedRuns(
 }
 
 /** Returns a copy of a cluster's inputs in which the arguments are those of an earlier run. */
-export function withArguments<T extends Pick<ClusterDocument, "rootPassword">>(document: T, run: RunArguments): T {
+export function withRecordedRunArguments<T extends Pick<ClusterPlanningInputs, "rootPassword">>(
+  document: T,
+  run: RunArguments,
+): T {
   const { members, options, servers, formerPasswords, authorities, state, forget, replace, recovery } = run;
   return toPlainJson({
     ...document,
@@ -78,7 +81,7 @@ export function withArguments<T extends Pick<ClusterDocument, "rootPassword">>(d
  * interrupted run may have added and that are no longer desired. A member that is no longer desired is returned with
  * the most recent server recorded for it.
  */
-export function possibleMembers(
+export function membersPossiblyInCluster(
   known: Inputs["members"],
   runs: RunArguments[],
   desired: Inputs["members"],
@@ -95,9 +98,9 @@ export function possibleMembers(
  * - Members and SSH keys that those runs may have added are included.
  * - Flavors and images that those runs may have changed are marked as unknown.
  */
-export function afterInterruption(stored: Outputs, runs: RunArguments[], desired: Inputs["members"]): Outputs {
+export function stateAfterInterruptedRuns(stored: Outputs, runs: RunArguments[], desired: Inputs["members"]): Outputs {
   if (runs.length === 0) return stored;
-  const known = possibleMembers(stored.known, runs, desired);
+  const known = membersPossiblyInCluster(stored.known, runs, desired);
   const markUncertain = (
     lastApplied: Record<string, string> = {},
     valueOf: (servers: RawProperties, name: string) => string | undefined,
@@ -116,8 +119,8 @@ export function afterInterruption(stored: Outputs, runs: RunArguments[], desired
     status: "failed",
     failure: ["it was interrupted"],
     known,
-    flavors: markUncertain(stored.flavors, flavorOf),
-    images: markUncertain(stored.images, imageOf),
+    flavors: markUncertain(stored.flavors, requestedFlavorOf),
+    images: markUncertain(stored.images, requestedImageOf),
     ...(formerKeys.length > 0 && { formerKeys }),
   };
 }

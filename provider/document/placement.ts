@@ -1,5 +1,5 @@
 import { hasUnknown, isUnknown } from "./unknowns";
-import { volumeOf } from "./volumes";
+import { requestedVolumeOf } from "./volumes";
 
 /**
  * A member's zone and volume type, both as requested (`asked`) and as the cloud reports them (`has`). A requested value
@@ -17,7 +17,7 @@ const labels = { zone: "zone", volumeType: "volume type" } as const;
  * volume type is not the requested one. Members that are still being created are skipped, because their placement is
  * unknown.
  */
-export function describePendingMoves(placements: Record<string, ObservedPlacement>): Record<string, string> {
+export function describeMisplacedMembers(placements: Record<string, ObservedPlacement>): Record<string, string> {
   const differences = Object.entries(placements).map(([name, member]) => [name, differencesOf(member).join(", ")]);
   return Object.fromEntries(differences.filter(([, description]) => description !== "")) as Record<string, string>;
 }
@@ -42,7 +42,9 @@ export function changedPlacementArguments(
     (memberOverrides as Record<string, { zone?: unknown }> | undefined)?.[name]?.zone;
   const differs = (one: unknown, other: unknown) => !isUnknown(other) && JSON.stringify(one) !== JSON.stringify(other);
   const movedMembers = staying.filter((name) => differs(zoneOf(previous, name), zoneOf(desired, name)));
-  const hasNewVolumeType = staying.some((name) => differs(volumeOf(previous, name).type, volumeOf(desired, name).type));
+  const hasNewVolumeType = staying.some((name) =>
+    differs(requestedVolumeOf(previous, name).type, requestedVolumeOf(desired, name).type),
+  );
   return [
     differs(previous.availabilityZones, desired.availabilityZones) && "availabilityZones",
     differs(previous.volumeType, desired.volumeType)
@@ -53,4 +55,4 @@ export function changedPlacementArguments(
 }
 
 /** Advice on moving members to another zone or volume type. They move one per run, as the others must stay up. */
-export const moveOneAtATimeAdvice = "add one member to `replace` per `pulumi up`";
+export const replaceOneMemberPerRunAdvice = "add one member to `replace` per `pulumi up`";

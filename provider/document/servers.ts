@@ -1,5 +1,5 @@
 import { differingKeys, hasUnknown, isUnknown } from "./unknowns";
-import { volumeGrowthOf, volumeOf } from "./volumes";
+import { volumeGrowthOf, requestedVolumeOf } from "./volumes";
 
 type Raw = Record<string, unknown>;
 
@@ -31,7 +31,7 @@ export function unsupportedServerChanges(olds: Raw, news: Raw, staying: string[]
     }));
   const shrunk = staying.find((name) => volumeGrowthOf(olds, news, name) < 0);
   if (shrunk === undefined || changed.some(({ why }) => why === shrinkReason)) return changed;
-  return [...changed, { argument: "volumes", was: volumeOf(olds, shrunk).size, why: shrinkReason }];
+  return [...changed, { argument: "volumes", was: requestedVolumeOf(olds, shrunk).size, why: shrinkReason }];
 }
 
 const shrinkReason = "would shrink volumes, which OpenStack does not support";
@@ -59,14 +59,14 @@ function withoutChangeableArguments(servers: Raw): Raw {
 
 /** Returns the members whose requested image has changed, which is either all of them or none. */
 export function membersToRebuild(previous: Raw, desired: Raw, members: string[]): string[] {
-  const [before, after] = [imageOf(previous), imageOf(desired)];
+  const [before, after] = [requestedImageOf(previous), requestedImageOf(desired)];
   return before !== undefined && after !== undefined && before !== after ? members : [];
 }
 
 /** Returns the members whose requested flavor has changed. */
 export const membersToResize = (previous: Raw, desired: Raw, members: string[]): string[] =>
   members.filter((name) => {
-    const [before, after] = [flavorOf(previous, name), flavorOf(desired, name)];
+    const [before, after] = [requestedFlavorOf(previous, name), requestedFlavorOf(desired, name)];
     return before !== undefined && after !== undefined && before !== after;
   });
 
@@ -77,7 +77,7 @@ export const membersToResize = (previous: Raw, desired: Raw, members: string[]):
 export const unknownFlavorOrImage = "";
 
 /** Returns the requested flavor of a member's server, or undefined while it is unknown. */
-export function flavorOf(servers: Raw, name: string): string | undefined {
+export function requestedFlavorOf(servers: Raw, name: string): string | undefined {
   if (isUnknown(servers) || isUnknown(servers.memberOverrides)) return undefined;
   const flavor =
     (servers.memberOverrides as Record<string, { flavor?: unknown }> | undefined)?.[name]?.flavor ?? servers.flavor;
@@ -85,7 +85,7 @@ export function flavorOf(servers: Raw, name: string): string | undefined {
 }
 
 /** Returns the requested image of the servers, or undefined while it is unknown. */
-export const imageOf = ({ image }: Raw): string | undefined =>
+export const requestedImageOf = ({ image }: Raw): string | undefined =>
   typeof image === "string" && !isUnknown(image) ? image : undefined;
 
 const argumentName = (key: string): string => (key === "volumeSize" ? "volume.size" : key);

@@ -10,7 +10,7 @@ export interface VolumeSpec {
 }
 
 /** Returns the requested size and type of a member's volume. An entry in `volumes` overrides the cluster's values. */
-export function volumeOf(servers: Raw, name: string): VolumeSpec {
+export function requestedVolumeOf(servers: Raw, name: string): VolumeSpec {
   if (isUnknown(servers) || isUnknown(servers.volumes)) return {};
   const roleVolume = (servers.volumes as Record<string, Raw> | undefined)?.[name];
   const { size, type } = roleVolume ?? { size: servers.volumeSize, type: servers.volumeType };
@@ -19,18 +19,18 @@ export function volumeOf(servers: Raw, name: string): VolumeSpec {
 
 /** Returns the requested growth of a member's volume in GiB: negative if it would shrink, and 0 while it is unknown. */
 export function volumeGrowthOf(previous: Raw, desired: Raw, name: string): number {
-  const [before, after] = [volumeOf(previous, name).size, volumeOf(desired, name).size];
+  const [before, after] = [requestedVolumeOf(previous, name).size, requestedVolumeOf(desired, name).size];
   return before === undefined || after === undefined ? 0 : after - before;
 }
 
 /** Returns the new size of a member's volume in GiB, or undefined if it does not grow. */
 export const grownVolumeSize = (previous: Raw, desired: Raw, name: string): number | undefined =>
-  volumeGrowthOf(previous, desired, name) > 0 ? volumeOf(desired, name).size : undefined;
+  volumeGrowthOf(previous, desired, name) > 0 ? requestedVolumeOf(desired, name).size : undefined;
 
 /** Returns the name of the argument that sets the size or type of a member's volume. */
-export function volumeArgument(servers: Raw, name: string, key: keyof VolumeSpec): string {
+export function volumeArgumentName(servers: Raw, name: string, key: keyof VolumeSpec): string {
   const common = { size: servers.volumeSize, type: servers.volumeType }[key];
-  return volumeOf(servers, name)[key] === common ? `volume.${key}` : "volumes";
+  return requestedVolumeOf(servers, name)[key] === common ? `volume.${key}` : "volumes";
 }
 
 /** Returns the names of the members whose volume ID changes while their server ID stays the same. */

@@ -1,5 +1,5 @@
 import { errorMessage } from "../errors";
-import { eventually } from "../eventually";
+import { waitUntil } from "../waiting";
 import type { Guest } from "./guest";
 import { sh } from "./shell";
 
@@ -46,7 +46,7 @@ systemd-run --quiet --no-block --unit=${installUnit} --description="Installation
 
 /** Waits until no package installation script is running. */
 export const waitForApt = (guest: Guest, seconds: number): Promise<void> =>
-  eventually("packages to be installed", { seconds, log: guest.log }, async () => {
+  waitUntil("packages to be installed", { seconds, log: guest.log }, async () => {
     if (!(await isAptRunning(guest))) return true;
     return (await guest.probe(sh`journalctl -q -o cat -n 1 -u ${installUnit}`)).trim() || "started";
   });
@@ -58,7 +58,11 @@ export async function isAptRunning(guest: Guest): Promise<boolean> {
 }
 
 /** Returns the error for a failed installation or upgrade. It quotes apt and dpkg, and suggests a remedy. */
-export async function aptError(guest: Guest, operation: "install" | "upgrade", packages: string[]): Promise<Error> {
+export async function buildAptFailureError(
+  guest: Guest,
+  operation: "install" | "upgrade",
+  packages: string[],
+): Promise<Error> {
   const log = (await guest.probe(sh`journalctl -q -o cat -n 15 -u ${installUnit}`).catch(errorMessage)).trim();
   const errorLines = log.split("\n").filter((line) => /^(E:|W:|dpkg)/.test(line));
   const hasNoSource = /Unable to locate|Failed to fetch|no installation candidate|Could not resolve/.test(log);

@@ -1,8 +1,8 @@
-import { authoritiesAfterStage, trustBundleOf, listAuthorities } from "../security/bundle";
+import { authoritiesForRotationStage, trustBundleOf, listAuthorities } from "../security/bundle";
 import { isValidLeafCertificate, newLeafCertificate } from "../security/certificates";
-import type { Authority } from "../document/inputs";
+import type { CertificateAuthority } from "../document/inputs";
 import type { Member } from "../planning/spec";
-import { eventually } from "../eventually";
+import { waitUntil } from "../waiting";
 import type { Guest } from "./guest";
 import { sh } from "./shell";
 
@@ -46,11 +46,11 @@ export const readCaBundle = (guest: Guest, { folder }: Pick<CertificateLocation,
 export async function writeCertificates(
   guest: Guest,
   member: Member,
-  { wanted, step }: { wanted: Authority; step: string | undefined },
+  { wanted, step }: { wanted: CertificateAuthority; step: string | undefined },
   { folder, owner, shared }: CertificateLocation,
-): Promise<{ authority: Authority; isNewCertificate: boolean }> {
+): Promise<{ authority: CertificateAuthority; isNewCertificate: boolean }> {
   const currentBundle = await readCaBundle(guest, { folder });
-  const authority = authoritiesAfterStage(step, wanted, currentBundle);
+  const authority = authoritiesForRotationStage(step, wanted, currentBundle);
   if (currentBundle !== trustBundleOf(authority)) await guest.write(reloadPendingFile(folder), "");
   await guest.write(`${folder}/ca.pem`, trustBundleOf(authority), { owner: shared });
   const currentCertificate = await guest.probe(
@@ -78,14 +78,14 @@ export async function writeCertificates(
  */
 export async function waitUntilCertificateIsServed(
   guest: Guest,
-  authority: Authority,
+  authority: CertificateAuthority,
   endpoints: string[],
   { folder }: Pick<CertificateLocation, "folder">,
 ): Promise<void> {
   const [signer] = listAuthorities(authority);
   for (const endpoint of endpoints) {
     const connectCommand = sh`timeout 10 openssl s_client ${endpoint.split(" ")} -cert ${folder}/server.pem -key ${folder}/server.key -verify_return_error -CAfile /dev/stdin 2>&1 || true`;
-    await eventually(
+    await waitUntil(
       `${guest.name} to present its new certificate (${endpoint})`,
       { seconds: reloadTimeoutSeconds, every: 1000, log: guest.log },
       async () => parseVerification(await guest.probe(connectCommand, signer!.certificate)),

@@ -5,13 +5,13 @@ import { Readable, type Writable } from "node:stream";
 import type { NodeSSH } from "node-ssh";
 import type { ClientChannel } from "ssh2";
 import { CommandFailed, errorMessage } from "../errors";
-import { failEnclosingWaits } from "../eventually";
+import { abortEnclosingWaits } from "../waiting";
 import { PersistentCommand, timeoutExitCode, type CommandResult } from "./persistentCommand";
-import { destroyHungConnection, hasDropped } from "./disconnects";
-import { lengthPrefixedChunks } from "./feed";
+import { destroyHungConnection, hasConnectionDropped } from "./disconnects";
+import { toLengthPrefixedChunks } from "./feed";
 import type { Guest } from "./guest";
 import { requireLeaseScript } from "./lease";
-import { sudoPrefix, redactSecrets, type Session } from "./session";
+import { sudoPrefix, redactSecrets, type SshSessionSettings } from "./session";
 import { sh } from "./shell";
 
 /** Timeout of a read-only command. */
@@ -24,13 +24,13 @@ const persistentMaxAgeSeconds = 300;
 const graceSeconds = 30;
 
 /** Runs a read-only command as root, and streams its output line by line until it exits or `until` is aborted. */
-export type FollowCommand = (command: string, to: Writable, until: AbortSignal) => Promise<void>;
+export type RunWithStreamedOutput = (command: string, to: Writable, until: AbortSignal) => Promise<void>;
 
 /**
  * Runs a mutating command as root with input of any length, and streams its output line by line. The guest rejects the
  * command unless this run holds the lease.
  */
-export type FeedCommand = (command: string, from: Readable, to: Writable) => Promise<void>;
+export type RunWithStreamedInput = (command: string, from: Readable, to: Writable) => Promise<void>;
 
 /**
  * Returns shell commands that buffer all of standard input and check its length before the real command runs. A dropped
@@ -49,8 +49,8 @@ exec < <(printf %s "\${input%.}"); unset input
  * Returns a function that runs a command over SSH and streams its output line by line. Aborting `until` closes the
  * command's standard output, which ends even a command that would print forever.
  */
-export const createStreamingRunner =
-  (ssh: NodeSSH, name: string, session: Session) =>
+export const createStreamingCommandRunner =
+  (ssh: NodeSSH, name: string, session: SshSessionSettings) =>
   async (
     command: string,
     displayCommand: string,
@@ -76,7 +76,7 @@ export const createStreamingRunner =
           });
           // Ignore write errors: a command that stops reading its input exits and reports its own error.
           if (from)
-            void pipeline(Readable.from(lengthPrefixedChunks(from)), opened, { end: false }).then(
+            void pipeline(Readable.from(toLengthPrefixedChunks(from)), opened, { end: false }).then(
               () => opened.end(),
               () => undefined,
             );
@@ -103,7 +103,7 @@ export const createStreamingRunner =
 /**
  * Returns the command line that runs a script as root with a timeout. `--norc` skips start-up files, which may print.
  */
-const rootCommandLine = (session: Session, seconds: number, script: string): string =>
+const rootCommandLine = (session: SshSessionSettings, seconds: number, script: string): string =>
   sh`${[...sudoPrefix(session), "timeout", String(seconds), "/bin/bash", "--norc", "-euo", "pipefail", "-c", script]}`;
 
 /** Runs a command line and waits for its result. */
@@ -132,7 +132,7 @@ const timeoutMessage = (seconds: number): string => `the command did not finish 
  */
 function createPersistentRunner(
   ssh: NodeSSH,
-  session: Session,
+  session: SshSessionSettings,
 ): (command: string, line: string) => Promise<CommandResult> {
   const running = new Map<string, PersistentCommand>();
   let queue: Promise<unknown> = Promise.resolve();
@@ -152,13 +152,13 @@ function createPersistentRunner(
 }
 
 /** Returns a `Guest` that runs its commands over an SSH connection. */
-export function createSshGuest(ssh: NodeSSH, name: string, session: Session): Guest {
+export function createSshGuest(ssh: NodeSSH, name: string, session: SshSessionSettings): Guest {
   const redact = (text: string) => redactSecrets(session, text);
   const stdoutOrThrow = ({ code, stdout, stderr }: CommandResult, displayCommand: string, seconds: number) => {
     const details = code === timeoutExitCode ? `${stderr}\n${timeoutMessage(seconds)}` : stderr;
     if (code === 0) return stdout;
     const error = new CommandFailed(name, redact(displayCommand), code, redact(details));
-    if (hasDropped(ssh)) failEnclosingWaits(error);
+    if (hasConnectionDropped(ssh)) abortEnclosingWaits(error);
     throw error;
   };
   const execute = async (seconds: number, command: string, stdin = "", displayCommand = command) =>

@@ -6,7 +6,7 @@ import { sh } from "./shell";
  *
  * The device is found by volume ID, because kernel names such as vdb may change at each boot.
  */
-export function findDeviceScript(volume: string): string {
+export function findVolumeDeviceScript(volume: string): string {
   // An empty ID would match every device.
   if (volume === "") return "device=\n";
   // udev's names contain the ID after a prefix that depends on the bus: virtio-…, scsi-0QEMU_QEMU_HARDDISK_…, wwn-0x….

@@ -11,13 +11,13 @@ function recordEndReason(ssh: NodeSSH, endReason: "dropped" | "closed"): void {
  * Listens for an SSH connection to drop, and records the drop. Without an `error` listener, a connection that breaks
  * while idle would crash the provider process, which also serves all other clusters.
  */
-export function watchForDrop(ssh: NodeSSH): void {
+export function watchForDroppedConnection(ssh: NodeSSH): void {
   const onDrop = () => recordEndReason(ssh, "dropped");
   ssh.connection?.on("error", onDrop).on("end", onDrop).on("close", onDrop);
 }
 
 /** Checks whether the network or the remote host has ended a connection. */
-export const hasDropped = (ssh: NodeSSH): boolean => endReasons.get(ssh) === "dropped";
+export const hasConnectionDropped = (ssh: NodeSSH): boolean => endReasons.get(ssh) === "dropped";
 
 /** Closes a connection that is no longer needed. */
 export function closeConnection(ssh: NodeSSH): void {

@@ -28,10 +28,11 @@ except BrokenPipeError: pass
 sys.exit(command.wait())`;
 
 /** Wraps a command so that it reads length-prefixed input, and is killed if that input is truncated. */
-export const withChunkedInput = (command: string): string => sh`exec python3 -c ${receiverProgram} ${command}`;
+export const wrapCommandForChunkedStdin = (command: string): string =>
+  sh`exec python3 -c ${receiverProgram} ${command}`;
 
 /** Splits a stream into length-prefixed chunks, followed by an empty chunk that marks the end of the input. */
-export async function* lengthPrefixedChunks(from: Readable): AsyncGenerator<Buffer> {
+export async function* toLengthPrefixedChunks(from: Readable): AsyncGenerator<Buffer> {
   for await (const data of from) {
     const chunk = Buffer.from(data as Buffer);
     if (chunk.length > 0) yield Buffer.concat([Buffer.from(`${chunk.length}\n`), chunk]);

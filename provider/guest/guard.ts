@@ -2,31 +2,37 @@ import type { Guest } from "./guest";
 import { leaseDirectory } from "./lease";
 import { printMajorVersionScript } from "./packages";
 import { sh } from "./shell";
-import { hasHadDataCondition, markedStoppedCondition, markerFileName, mountPoint, writtenByFileName } from "./volume";
+import {
+  volumeHasHadDataCondition,
+  memberMarkedStoppedCondition,
+  volumeMarkerFileName,
+  mountPoint,
+  dataVersionFileName,
+} from "./volume";
 
 /**
  * Path of the start guard, the script that decides whether the database's systemd unit may start. The script is written
  * before the member's first package is installed. If it exists, so do the other files that the unit needs.
  */
-export const startGuardPath = "/usr/local/lib/datastores/may-start";
+export const startGuardScriptPath = "/usr/local/lib/datastores/may-start";
 /**
  * Directory of the lease files, which lock a guest for one `pulumi up`. A program on the guest that starts the database
  * by itself must first check the lease.
  */
-export const leaseFolder = leaseDirectory;
+export const guestLeaseDirectory = leaseDirectory;
 /** Path of the script that flushes the data volume to disk, and then records that the state transfer is complete. */
-export const syncTransferScriptPath = "/usr/local/lib/datastores/settle";
+export const flushStateTransferScriptPath = "/usr/local/lib/datastores/settle";
 
 /**
  * Path of the script that makes the service user the owner of the data, and records the database version on the volume.
  * The script must run before the server opens the data, so it runs before each start.
  */
-export const claimDataScriptPath = "/usr/local/lib/datastores/take";
+export const takeDataOwnershipScriptPath = "/usr/local/lib/datastores/take";
 /**
  * Shell command that records the installed database version on the volume, unless a version is already recorded. Run it
  * before installing another version, so that the record names the version that wrote the data.
  */
-export const recordDataVersionScript = sh`! mountpoint -q ${mountPoint} || [ -s ${mountPoint}/${writtenByFileName} ] || ${claimDataScriptPath}`;
+export const recordDataVersionScript = sh`! mountpoint -q ${mountPoint} || [ -s ${mountPoint}/${dataVersionFileName} ] || ${takeDataOwnershipScriptPath}`;
 /** The file at the volume's root that identifies the last state transfer that was completely flushed to disk. */
 const stampFile = ".transferred";
 /** Returns a shell command that identifies a state transfer by the inode and birth time of the file that it created. */
@@ -36,7 +42,7 @@ const printTransferIdScript = (transferFile: string) => `stat -c %i:%.9W "${tran
  * Returns a shell condition that is true if the last state transfer was completely flushed to disk. `transferFile` is a
  * file that each state transfer recreates, and `root` is the volume's root directory.
  */
-export const transferSyncedCondition = (transferFile: string, root: string): string =>
+export const stateTransferFlushedCondition = (transferFile: string, root: string): string =>
   `[ "$(${printTransferIdScript(transferFile)})" = "$(cat "${root}/${stampFile}" 2>/dev/null)" ]`;
 
 /**
@@ -46,7 +52,7 @@ export const transferSyncedCondition = (transferFile: string, root: string): str
  * Such a member must not start by itself. It would request a state transfer, and the donor might be the member that
  * clients write to.
  */
-export const allowStartScript = sh`mkdir -p /run/datastores; touch /run/datastores/let-start`;
+export const allowUnverifiedStartScript = sh`mkdir -p /run/datastores; touch /run/datastores/let-start`;
 
 /** The start conditions and start hooks of a datastore's systemd unit. */
 export interface StartGuardOptions {
@@ -83,15 +89,15 @@ export interface StartGuardOptions {
  */
 export async function installStartGuard(guest: Guest, service: string, options: StartGuardOptions): Promise<void> {
   const { transfers } = options;
-  const scriptDirectory = startGuardPath.replace(/\/[^/]+$/, "");
+  const scriptDirectory = startGuardScriptPath.replace(/\/[^/]+$/, "");
   const dropInDirectory = `/etc/systemd/system/${service}.d`;
   await guest.run(sh`mkdir -p ${scriptDirectory} ${dropInDirectory}`);
-  await guest.write(claimDataScriptPath, claimDataScript(options), { mode: "0755" });
-  if (transfers) await guest.write(syncTransferScriptPath, syncTransferScript(transfers.file), { mode: "0755" });
+  await guest.write(takeDataOwnershipScriptPath, claimDataScript(options), { mode: "0755" });
+  if (transfers) await guest.write(flushStateTransferScriptPath, syncTransferScript(transfers.file), { mode: "0755" });
   await guest.write(`${dropInDirectory}/datastore.conf`, unitDropIn(options));
   await guest.run("systemctl daemon-reload");
   // Write the guard last: the unit cannot start without it, and its presence implies that the other files exist.
-  await guest.write(startGuardPath, guardScript(options), { mode: "0755" });
+  await guest.write(startGuardScriptPath, guardScript(options), { mode: "0755" });
 }
 
 /**
@@ -103,14 +109,14 @@ function guardScript({ server, configured, data, transfers }: StartGuardOptions)
 # Exit code 1 is systemd's word for "not now": the unit is skipped, not failed.
 refuse() { echo "not started: $1"; exit 1; }
 [ -e ${configured} ] || refuse "not configured yet"
-[ -s ${mountPoint}/${markerFileName} ] || refuse "${mountPoint} is not the data volume: it has no ${markerFileName}"
-! grep -Eq '"left"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${markerFileName} || refuse "this member left the cluster"
-! ${markedStoppedCondition} || refuse "its cluster was stopped: the pulumi up that starts it again does"
-${hasHadDataCondition} || [ -e /run/datastores/let-start ] || refuse "this member was not verified yet: the next pulumi up starts it"
+[ -s ${mountPoint}/${volumeMarkerFileName} ] || refuse "${mountPoint} is not the data volume: it has no ${volumeMarkerFileName}"
+! grep -Eq '"left"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${volumeMarkerFileName} || refuse "this member left the cluster"
+! ${memberMarkedStoppedCondition} || refuse "its cluster was stopped: the pulumi up that starts it again does"
+${volumeHasHadDataCondition} || [ -e /run/datastores/let-start ] || refuse "this member was not verified yet: the next pulumi up starts it"
 ${transfers ? incompleteTransferCheck(transfers) : ""}version=$(${printMajorVersionScript(server)})
-written=$(cat ${mountPoint}/${writtenByFileName} 2>/dev/null)
+written=$(cat ${mountPoint}/${dataVersionFileName} 2>/dev/null)
 [ -z "$written" ] || dpkg --compare-versions "$version" ge "$written" || refuse "its data were opened by version $written, which $version may not read: version and image say which it is to be"
-if ${hasHadDataCondition} && [ -z "$(ls -A ${mountPoint}/${data} 2>/dev/null)" ]; then
+if ${volumeHasHadDataCondition} && [ -z "$(ls -A ${mountPoint}/${data} 2>/dev/null)" ]; then
   refuse "the data volume once held data and is empty now"
 fi
 `;
@@ -121,7 +127,7 @@ fi
  * request a new transfer.
  */
 function incompleteTransferCheck({ file, requestsNewTransfer }: NonNullable<StartGuardOptions["transfers"]>): string {
-  const isComplete = transferSyncedCondition(`${mountPoint}/${file}`, mountPoint);
+  const isComplete = stateTransferFlushedCondition(`${mountPoint}/${file}`, mountPoint);
   return `${isComplete} || ${requestsNewTransfer} || [ -e /run/datastores/let-start ] || refuse "its last state transfer was not whole on the disk when it lost power: the next pulumi up starts it"\n`;
 }
 
@@ -137,11 +143,11 @@ function claimDataScript({ server, user, data }: StartGuardOptions): string {
 set -e
 [ ! -e ${path} ] || [ "$(stat -c %U:%G ${path})" = ${user}:${user} ] || find ${path} -xdev -depth ! '(' -user ${user} -group ${user} ')' -exec chown -h ${user}:${user} {} +
 version=$(${printMajorVersionScript(server)})
-[ "$(cat ${mountPoint}/${writtenByFileName} 2>/dev/null)" != "$version" ] || exit 0
-echo "$version" >${mountPoint}/${writtenByFileName}.new
-chmod 644 ${mountPoint}/${writtenByFileName}.new
-sync ${mountPoint}/${writtenByFileName}.new
-mv ${mountPoint}/${writtenByFileName}.new ${mountPoint}/${writtenByFileName}
+[ "$(cat ${mountPoint}/${dataVersionFileName} 2>/dev/null)" != "$version" ] || exit 0
+echo "$version" >${mountPoint}/${dataVersionFileName}.new
+chmod 644 ${mountPoint}/${dataVersionFileName}.new
+sync ${mountPoint}/${dataVersionFileName}.new
+mv ${mountPoint}/${dataVersionFileName}.new ${mountPoint}/${dataVersionFileName}
 sync -f ${mountPoint}
 `;
 }
@@ -154,7 +160,7 @@ const syncTransferScript = (transferFile: string): string => `#!/bin/sh
 set -e
 cd ${mountPoint}
 sync -f .
-! ${transferSyncedCondition(transferFile, ".")} || exit 0
+! ${stateTransferFlushedCondition(transferFile, ".")} || exit 0
 identity=$(${printTransferIdScript(transferFile)} || true)
 echo "$identity" >${stampFile}.new
 chmod 644 ${stampFile}.new
@@ -172,11 +178,11 @@ function unitDropIn({ first, before = [], service = [], transfers }: StartGuardO
   const lines = [
     ...before,
     // The "+" prefix runs these with full privileges, even in a unit that may execute only its server.
-    `ExecCondition=+${startGuardPath}`,
-    `ExecStartPre=+${claimDataScriptPath}`,
+    `ExecCondition=+${startGuardScriptPath}`,
+    `ExecStartPre=+${takeDataOwnershipScriptPath}`,
     `ExecStartPre=+${first}`,
     // The "-" prefix ignores failure: a disk that is too full for the stamp file must not stop the server.
-    transfers && `ExecStartPost=-+${syncTransferScriptPath}`,
+    transfers && `ExecStartPost=-+${flushStateTransferScriptPath}`,
     ...service,
     "SendSIGKILL=yes",
     "Restart=on-failure",

@@ -1,8 +1,8 @@
 import { errorMessage, WrongHostKey } from "../errors";
-import type { FeedCommand, FollowCommand } from "./commands";
+import type { RunWithStreamedInput, RunWithStreamedOutput } from "./commands";
 import type { Guest } from "./guest";
-import type { Session } from "./session";
-import { connect, connectBastion, fingerprintsOf, type Bastion, type Connection } from "./ssh";
+import type { SshSessionSettings } from "./session";
+import { connectToGuest, connectBastion, hostKeyFingerprintsOf, type BastionConnection, type Connection } from "./ssh";
 import type { Member } from "../planning/spec";
 
 /** Timeout for a running guest to accept an SSH key that was just authorized. */
@@ -14,7 +14,7 @@ const newKeyTimeoutSeconds = 20;
  * - an empty list if the new keys are unknown, in which case the first key that the server presents is trusted;
  * - undefined if the server was not rebuilt.
  */
-export type KeysAfterRebuild = (member: Member) => Promise<string[] | undefined>;
+export type RebuiltServerHostKeyLookup = (member: Member) => Promise<string[] | undefined>;
 
 /**
  * The SSH connections of one run, and the host keys that they presented. There is one connection to each guest, opened
@@ -27,11 +27,11 @@ export class GuestConnections {
   private readonly pins: Record<string, string>;
   /** Host keys of rebuilt guests, as read from their consoles, by member name. */
   private readonly consoleHostKeys = new Map<string, string>();
-  private bastion?: Promise<Bastion>;
+  private bastion?: Promise<BastionConnection>;
   /**
    * Looks up a member's new host keys. Called only if a run's first connection to the member finds an unexpected key.
    */
-  keysAfterRebuild?: KeysAfterRebuild;
+  keysAfterRebuild?: RebuiltServerHostKeyLookup;
 
   /**
    * `pins` holds the host key fingerprints that earlier runs stored. Members are keyed by server ID, and the bastion by
@@ -40,7 +40,7 @@ export class GuestConnections {
   constructor(
     private readonly members: Member[],
     pins: Record<string, string>,
-    private session: Omit<Session, "log" | "seconds"> & {
+    private session: Omit<SshSessionSettings, "log" | "seconds"> & {
       seconds(name: string): number | undefined;
       log(name: string, line: string): void;
     },
@@ -134,12 +134,12 @@ export class GuestConnections {
   }
 
   /** Runs a read-only command on a guest and streams its output. */
-  async follow(name: string, ...args: Parameters<FollowCommand>): Promise<void> {
+  async follow(name: string, ...args: Parameters<RunWithStreamedOutput>): Promise<void> {
     await (await this.dial(name)).follow(...args);
   }
 
   /** Runs a command on a guest and streams input of any length to it. */
-  async feed(name: string, ...args: Parameters<FeedCommand>): Promise<void> {
+  async feed(name: string, ...args: Parameters<RunWithStreamedInput>): Promise<void> {
     await (await this.dial(name)).feed(...args);
   }
 
@@ -168,7 +168,7 @@ export class GuestConnections {
     });
     if (!keys || (keys.length === 0 && this.session.access.hostKeys?.[name] !== undefined)) throw error;
     // Replace the pin only after the member has presented one of these keys.
-    const pins = keys.length > 0 ? fingerprintsOf(keys.join("\n"), "the server's console") : undefined;
+    const pins = keys.length > 0 ? hostKeyFingerprintsOf(keys.join("\n"), "the server's console") : undefined;
     const connection = await this.open(name, pins);
     this.replaceHostKeys(name, keys);
     const source = pins ? "its console shows the new host key" : "its console shows no host keys";
@@ -176,7 +176,7 @@ export class GuestConnections {
     return connection;
   }
 
-  private async connect(name: string, overrides: Partial<Session> = {}): Promise<Connection> {
+  private async connect(name: string, overrides: Partial<SshSessionSettings> = {}): Promise<Connection> {
     const givenKeys = this.consoleHostKeys.get(name) ?? this.session.access.hostKeys?.[name];
     return this.open(
       name,
@@ -185,13 +185,17 @@ export class GuestConnections {
     );
   }
 
-  private async open(name: string, pins: string[] | undefined, overrides: Partial<Session> = {}): Promise<Connection> {
+  private async open(
+    name: string,
+    pins: string[] | undefined,
+    overrides: Partial<SshSessionSettings> = {},
+  ): Promise<Connection> {
     const { address } = this.memberNamed(name);
     const session = { ...this.sessionFor(name), ...overrides };
     // The bastion is looked up for each tunnel, because its connection can drop while a member boots.
     const tunnel = async (to: string) => (await this.dialBastion(overrides.seconds))!.tunnel(to);
     const bastion = await this.dialBastion(overrides.seconds);
-    const connection = await connect({ name, address, pins }, session, bastion && { tunnel });
+    const connection = await connectToGuest({ name, address, pins }, session, bastion && { tunnel });
     this.established.set(name, connection);
     return connection;
   }
@@ -202,16 +206,16 @@ export class GuestConnections {
    * - The bastion's host key then cannot differ between the guests of one run.
    * - sshd rejects some logins if many arrive at once (MaxStartups).
    */
-  private dialBastion(seconds = this.session.seconds("bastion")): Promise<Bastion | undefined> {
+  private dialBastion(seconds = this.session.seconds("bastion")): Promise<BastionConnection | undefined> {
     const { bastion } = this.session.access;
     if (!bastion) return Promise.resolve(undefined);
     const argument = "access.bastion.hostKey";
-    const dial = (): Promise<Bastion> => {
+    const dial = (): Promise<BastionConnection> => {
       const pins = this.acceptedFingerprints(bastion.hostKey, argument, bastionPinKey(bastion));
       const target = { name: "bastion", address: bastion.host, argument, pins };
       return connectBastion(target, { ...this.sessionFor("bastion"), seconds }, bastion);
     };
-    const replaceIfDropped = (connection: Bastion): Bastion | Promise<Bastion> => {
+    const replaceIfDropped = (connection: BastionConnection): BastionConnection | Promise<BastionConnection> => {
       if (!connection.dropped) return connection;
       connection.close();
       this.pins[bastionPinKey(bastion)] = connection.fingerprint;
@@ -223,12 +227,12 @@ export class GuestConnections {
 
   /** Returns the host key fingerprints to accept. `givenKeys` take precedence over the stored fingerprint. */
   private acceptedFingerprints(givenKeys: string | undefined, argument: string, pinKey: string): string[] | undefined {
-    if (givenKeys !== undefined) return fingerprintsOf(givenKeys, argument);
+    if (givenKeys !== undefined) return hostKeyFingerprintsOf(givenKeys, argument);
     const pinned = this.pins[pinKey];
     return pinned === undefined ? undefined : [pinned];
   }
 
-  private sessionFor(name: string): Session {
+  private sessionFor(name: string): SshSessionSettings {
     return { ...this.session, seconds: this.session.seconds(name), log: (line) => this.session.log(name, line) };
   }
 
@@ -262,4 +266,5 @@ export class GuestConnections {
 }
 
 /** Returns the map key for the bastion's stored fingerprint. It cannot collide with a server ID, which has no colon. */
-const bastionPinKey = ({ host, port = 22 }: NonNullable<Session["access"]["bastion"]>): string => `${host}:${port}`;
+const bastionPinKey = ({ host, port = 22 }: NonNullable<SshSessionSettings["access"]["bastion"]>): string =>
+  `${host}:${port}`;

@@ -13,7 +13,7 @@ home=$(getent passwd ${user} | cut -d : -f 6); echo "$home"; id -gn ${user}
 }
 
 /** Adds a public key to the login user's `authorized_keys`, and keeps the existing keys. */
-export async function authorizeKey(guest: Guest, user: string, key: string): Promise<void> {
+export async function authorizeSshKey(guest: Guest, user: string, key: string): Promise<void> {
   const { path, owner, text } = await readAuthorizedKeys(guest, user);
   const updated = withAuthorizedKey(text, key);
   if (updated === text) return;
@@ -24,7 +24,7 @@ export async function authorizeKey(guest: Guest, user: string, key: string): Pro
 }
 
 /** Removes previous public keys from `authorized_keys`. The connection must already use the current key. */
-export async function revokeKeys(
+export async function revokePreviousSshKeys(
   guest: Guest,
   user: string,
   previousKeys: string[],

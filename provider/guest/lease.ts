@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import { setInterval, clearInterval } from "node:timers";
 import { errorMessage, Refused } from "../errors";
-import { eventually } from "../eventually";
+import { waitUntil } from "../waiting";
 import type { Guest } from "./guest";
 import { sh } from "./shell";
 
@@ -23,7 +23,8 @@ export const requireLeaseScript = (run: string): string =>
 [ "$(head -n 1 ${leaseDirectory}/lease 2>/dev/null)" = ${run} ] || { echo "this run no longer holds the lease of this guest" >&2; exit ${leaseLostExitCode}; }`;
 
 /** Returns a script without the lines that `requireLeaseScript` added at its start. */
-export const stripLeaseCheck = (script: string): string => script.split(`exit ${leaseLostExitCode}; }\n`).at(-1)!;
+export const stripLeaseCheckFromScript = (script: string): string =>
+  script.split(`exit ${leaseLostExitCode}; }\n`).at(-1)!;
 
 /**
  * Returns a script that acquires or renews a guest's lease. If another run holds the lease, the script prints the
@@ -200,7 +201,7 @@ class Leases implements HeldLeases {
   async awaitCommands(): Promise<void> {
     for (const guest of [...this.taken.values()].filter(({ name }) => this.busy.has(name))) {
       guest.log("a command from before the connection dropped is still running; waiting for it to finish");
-      await eventually(
+      await waitUntil(
         `the interrupted command on ${guest.name} to finish`,
         { seconds: commandWaitSeconds, log: guest.log },
         async () => (await guest.probe(printBusy)).trim() === "" || "it is still running",

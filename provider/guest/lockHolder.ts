@@ -1,5 +1,5 @@
 import type { Guest } from "./guest";
-import { stripLeaseCheck, leaseDirectory } from "./lease";
+import { stripLeaseCheckFromScript, leaseDirectory } from "./lease";
 import { sh } from "./shell";
 
 /**
@@ -9,11 +9,11 @@ import { sh } from "./shell";
 export interface LockHolder {
   /** The lease, if any. `seconds` is the time until it expires, and is zero or negative if it has already expired. */
   lease?: { seconds: number; title: string };
-  commands: LockingCommand[];
+  commands: CommandHoldingLock[];
 }
 
 /** A process that locks a guest. It has the lock file `busy` open, as every command that changes a guest does. */
-export interface LockingCommand {
+export interface CommandHoldingLock {
   pid: number;
   /** The time since the command started, as printed by `ps`. */
   elapsed: string;
@@ -73,7 +73,7 @@ export const readLockHolder = async (guest: Guest): Promise<LockHolder> =>
   parseLockHolder(await guest.probe(listHoldersScript), false);
 
 /** Removes a guest's lease and kills the commands that still lock it. Returns the lease and commands that it found. */
-export const forceUnlock = async (guest: Guest): Promise<LockHolder> =>
+export const forceUnlockGuest = async (guest: Guest): Promise<LockHolder> =>
   parseLockHolder(await guest.probe(forceUnlockScript), true);
 
 /** Parses the output of `listHoldersScript`. If `wasReleased` is set, the output is from `forceUnlockScript`. */
@@ -82,7 +82,7 @@ function parseLockHolder(output: string, wasReleased: boolean): LockHolder {
   const lease = lines.find(([kind]) => kind === "lease");
   const survived = (signal: string, pid: string) =>
     lines.some(([kind, ...fields]) => kind === "outlived" && fields[0] === signal && fields[1] === pid);
-  const terminationOf = (pid: string): Pick<LockingCommand, "ended"> => {
+  const terminationOf = (pid: string): Pick<CommandHoldingLock, "ended"> => {
     if (!wasReleased || survived("KILL", pid)) return {};
     return { ended: survived("TERM", pid) ? "KILL" : "TERM" };
   };
@@ -103,4 +103,4 @@ function parseLockHolder(output: string, wasReleased: boolean): LockHolder {
  * print, because secrets are passed on standard input.
  */
 const summarizeCommand = (cmdline: string): string =>
-  stripLeaseCheck(cmdline.replaceAll("\0", " ")).trim().split("\n")[0]!.slice(0, 120);
+  stripLeaseCheckFromScript(cmdline.replaceAll("\0", " ")).trim().split("\n")[0]!.slice(0, 120);

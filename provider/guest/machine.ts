@@ -1,6 +1,6 @@
 import type { Member } from "../planning/spec";
-import { findDeviceScript } from "./device";
-import { startGuardPath } from "./guard";
+import { findVolumeDeviceScript } from "./device";
+import { startGuardScriptPath } from "./guard";
 import type { Guest } from "./guest";
 import { parseKeyValues, sh } from "./shell";
 
@@ -123,7 +123,7 @@ const dnsTestName = "deb.debian.org";
  */
 function probeScript({ member, needs: requirements, others }: MachineProbeOptions): string {
   const parts = [
-    findDeviceScript(member.volume),
+    findVolumeDeviceScript(member.volume),
     shellFunctions,
     slowProbes(requirements),
     networkProbes(member),
@@ -194,7 +194,7 @@ for port in ${ports.map(String)}; do called ${name} ${address} "$port" & done
 /** Returns the probes that finish immediately. The last lines wait for the background probes. */
 function quickProbes(requirements: MachineRequirements): string {
   const enforcedProfilePattern = `(^|/)(${requirements.processes.join("|")}) \\(enforce\\)`;
-  return sh`tell begun "$(ls ${startGuardPath} 2>/dev/null)"
+  return sh`tell begun "$(ls ${startGuardScriptPath} 2>/dev/null)"
 tell init "$(cat /proc/1/comm)"
 tell apt "$(command -v apt-get)"
 (. /etc/os-release; tell release "$ID \${VERSION_ID:-}"; tell title "$PRETTY_NAME")

@@ -1,4 +1,4 @@
-import { aptGetCommand, waitForApt, aptError, isAptRunning, runAptScript } from "./apt";
+import { aptGetCommand, waitForApt, buildAptFailureError, isAptRunning, runAptScript } from "./apt";
 import type { Guest } from "./guest";
 import { sh } from "./shell";
 
@@ -45,7 +45,7 @@ export async function findInstalledMajorVersion(guests: Promise<Guest>[], name: 
 }
 
 /** Returns the given packages that are not fully installed. */
-export async function missingPackages(guest: Guest, packages: string[]): Promise<string[]> {
+export async function findMissingPackages(guest: Guest, packages: string[]): Promise<string[]> {
   const missing = await guest.probe(
     sh`for name in ${packages}; do dpkg-query -W -f '\${db:Status-Abbrev}' "$name" 2>/dev/null | grep -q '^[hi]i' || echo "$name"; done`,
   );
@@ -126,10 +126,10 @@ export async function installPackages(guest: Guest, packages: string[], seconds 
   const names = packages.map(packageName);
   // An interrupted run may still be installing these same packages.
   if (await isAptRunning(guest)) await waitForApt(guest, seconds);
-  if ((await missingPackages(guest, names)).length === 0) return;
+  if ((await findMissingPackages(guest, names)).length === 0) return;
   await runAptScript(guest, installScript(packages), seconds);
-  const missing = await missingPackages(guest, names);
-  if (missing.length > 0) throw await aptError(guest, "install", missing);
+  const missing = await findMissingPackages(guest, names);
+  if (missing.length > 0) throw await buildAptFailureError(guest, "install", missing);
 }
 
 /** Returns the script that installs packages. It upgrades nothing, because an upgrade would restart the datastore. */

@@ -1,7 +1,7 @@
 import type { SshAccess } from "../document/inputs";
 
 /** Settings shared by all SSH connections of a run. */
-export interface Session {
+export interface SshSessionSettings {
   /** The ID of this run's lease (a lock with a timeout). A guest accepts changes only from the lease holder. */
   run: string;
   /** Connection timeout. The default is long enough for a server to boot. */
@@ -15,7 +15,7 @@ export interface Session {
 }
 
 /** Returns the prefix that runs a command as root, which is empty if the login user is root. */
-export const sudoPrefix = ({ access }: Session): string[] => (access.user === "root" ? [] : ["sudo", "-n"]);
+export const sudoPrefix = ({ access }: SshSessionSettings): string[] => (access.user === "root" ? [] : ["sudo", "-n"]);
 
 /** Minimum length for one line of a secret to be redacted by itself. Shorter lines would match unrelated text. */
 const minRedactedLineLength = 8;
@@ -24,7 +24,7 @@ const minRedactedLineLength = 8;
  * Replaces the session's secrets in a string. Each line of a multi-line secret is also redacted by itself, because
  * output that is streamed line by line never contains the whole secret.
  */
-export function redactSecrets({ secrets }: Session, text: string): string {
+export function redactSecrets({ secrets }: SshSessionSettings, text: string): string {
   const lines = secrets
     .flatMap((secret) => secret.split(/\s*\n/))
     .filter(({ length }) => length >= minRedactedLineLength);

@@ -4,13 +4,18 @@ import type { Config } from "node-ssh";
 import type { ServerHostKeyAlgorithm } from "ssh2";
 import type { SshAccess } from "../document/inputs";
 import { errorMessage, TimedOut, WrongHostKey } from "../errors";
-import { eventually } from "../eventually";
-import { createSshGuest, createStreamingRunner, type FeedCommand, type FollowCommand } from "./commands";
-import { closeConnection, hasDropped, watchForDrop } from "./disconnects";
-import { withChunkedInput } from "./feed";
+import { waitUntil } from "../waiting";
+import {
+  createSshGuest,
+  createStreamingCommandRunner,
+  type RunWithStreamedInput,
+  type RunWithStreamedOutput,
+} from "./commands";
+import { closeConnection, hasConnectionDropped, watchForDroppedConnection } from "./disconnects";
+import { wrapCommandForChunkedStdin } from "./feed";
 import type { Guest } from "./guest";
 import { requireLeaseScript } from "./lease";
-import type { Session } from "./session";
+import type { SshSessionSettings } from "./session";
 
 /** Time that a server may take from becoming ACTIVE to accepting the first login. */
 const bootSeconds = 180;
@@ -43,15 +48,15 @@ export interface Connection {
   fingerprint: string;
   /** Whether the login used a previous private key, because the guest rejected the current key. */
   byFormer: boolean;
-  follow: FollowCommand;
-  feed: FeedCommand;
+  follow: RunWithStreamedOutput;
+  feed: RunWithStreamedInput;
   /** Whether the network or the guest has ended the connection. */
   readonly dropped?: boolean;
   close(): void;
 }
 
 /** An SSH connection to the bastion (jump host), and the fingerprint of its host key. */
-export interface Bastion {
+export interface BastionConnection {
   fingerprint: string;
   byFormer: boolean;
   /** Opens a tunnel to port 22 of a guest. */
@@ -61,12 +66,12 @@ export interface Bastion {
   close(): void;
 }
 
-type Tunnels = Pick<Bastion, "tunnel">;
+type Tunnels = Pick<BastionConnection, "tunnel">;
 
 const fingerprint = (key: Buffer) => `SHA256:${createHash("sha256").update(key).digest("base64").replace(/=+$/, "")}`;
 
 /** Returns the fingerprints of public host keys given in `ssh-keyscan` format: lines of `[host] type base64`. */
-export const fingerprintsOf = (keys: string, argument: string): string[] => {
+export const hostKeyFingerprintsOf = (keys: string, argument: string): string[] => {
   const encodedKeys = keys
     .trim()
     .split(/\s+/)
@@ -97,31 +102,35 @@ export async function toPublicKey(privateKey: string): Promise<string> {
 }
 
 /** Connects to a guest, and retries until the login succeeds, because an ACTIVE server may still be booting. */
-export async function connect(target: SshTarget, session: Session, through?: Tunnels): Promise<Connection> {
+export async function connectToGuest(
+  target: SshTarget,
+  session: SshSessionSettings,
+  through?: Tunnels,
+): Promise<Connection> {
   const kind = through ? "guest behind a bastion" : "guest";
   const route = { kind, login: { username: session.access.user }, through } as const;
   const { ssh, shown: hostKey, byFormer } = await connectWithRetry(target, session, route);
-  const stream = createStreamingRunner(ssh, target.name, session);
+  const stream = createStreamingCommandRunner(ssh, target.name, session);
   return {
     guest: createSshGuest(ssh, target.name, session),
     fingerprint: hostKey,
     byFormer,
     get dropped() {
-      return hasDropped(ssh);
+      return hasConnectionDropped(ssh);
     },
     close: () => closeConnection(ssh),
     follow: (command, to, until) => stream(command, command, to, { until }),
     feed: (command, from, to) =>
-      stream(`${requireLeaseScript(session.run)}\n${withChunkedInput(command)}`, command, to, { from }),
+      stream(`${requireLeaseScript(session.run)}\n${wrapCommandForChunkedStdin(command)}`, command, to, { from }),
   };
 }
 
 /** Connects to the bastion through which guests are reached. */
 export async function connectBastion(
   target: SshTarget,
-  session: Session,
+  session: SshSessionSettings,
   { user, port }: NonNullable<SshAccess["bastion"]>,
-): Promise<Bastion> {
+): Promise<BastionConnection> {
   const {
     ssh,
     shown: hostKey,
@@ -132,7 +141,7 @@ export async function connectBastion(
     byFormer,
     tunnel: (address) => ssh.forwardOut("127.0.0.1", 0, address, 22),
     get dropped() {
-      return hasDropped(ssh);
+      return hasConnectionDropped(ssh);
     },
     close: () => closeConnection(ssh),
   };
@@ -146,7 +155,7 @@ interface Route {
 }
 
 /** Connects to a host, and retries until the login succeeds. If host keys are pinned, it must present one of them. */
-async function connectWithRetry(target: SshTarget, session: Session, { kind, login, through }: Route) {
+async function connectWithRetry(target: SshTarget, session: SshSessionSettings, { kind, login, through }: Route) {
   // Imported lazily, so that a preview without changes does not pay for loading it.
   const { NodeSSH } = await import("node-ssh");
   let hostKey = "";
@@ -181,7 +190,7 @@ async function connectWithRetry(target: SshTarget, session: Session, { kind, log
       // Disable Nagle's algorithm. A command is several small packets, and each would wait 40 ms for the previous
       // acknowledgement.
       ssh.connection?.setNoDelay(true);
-      watchForDrop(ssh);
+      watchForDroppedConnection(ssh);
       return true;
     } catch (error) {
       ssh.dispose();
@@ -193,7 +202,7 @@ async function connectWithRetry(target: SshTarget, session: Session, { kind, log
       return errorMessage(error);
     }
   };
-  await eventually(
+  await waitUntil(
     `SSH to ${target.name} (${target.address})`,
     { seconds: session.seconds ?? bootSeconds, every: 250, log: session.log },
     attempt,

@@ -1,4 +1,4 @@
-import type { Progress } from "../eventually";
+import type { ProgressCounters } from "../waiting";
 import type { Guest } from "./guest";
 import { sh } from "./shell";
 import { mountPoint } from "./volume";
@@ -13,7 +13,7 @@ const progressStepMib = 64;
  * The number grows during a state transfer, a data load or a log replay. The result is empty if the kernel reports no
  * I/O statistics.
  */
-export async function measureVolumeIo(guest: Guest): Promise<Progress> {
+export async function measureVolumeIo(guest: Guest): Promise<ProgressCounters> {
   const stat = await guest.probe(sh`cat "/sys/dev/block/$(mountpoint -d ${mountPoint})/stat" 2>/dev/null || true`);
   const [, , read = NaN, , , , written = NaN] = stat.trim().split(/\s+/).map(Number);
   // The kernel counts 512-byte sectors, regardless of the disk's sector size.

@@ -6,7 +6,7 @@ import type { Guest } from "./guest";
  * outcome, and returns whether the settings were applied. If they were not, the caller restarts the server to apply
  * them.
  */
-export const appliedSettingsWithoutRestart = (guest: Guest, attempt: Promise<boolean>): Promise<boolean> =>
+export const didReconfigureWithoutRestart = (guest: Guest, attempt: Promise<boolean>): Promise<boolean> =>
   attempt.then(
     (applied) => {
       guest.log(

@@ -1,24 +1,24 @@
 import { createHash } from "node:crypto";
 import { errorMessage, Refused, TimedOut } from "../errors";
-import type { Member, Owner } from "../planning/spec";
-import { findDeviceScript } from "./device";
-import { eventually } from "../eventually";
+import type { Member, ClusterIdentity } from "../planning/spec";
+import { findVolumeDeviceScript } from "./device";
+import { waitUntil } from "../waiting";
 import type { Guest } from "./guest";
 import { parseKeyValues, sh } from "./shell";
 
 /** The mount point of a member's data volume. It contains the volume's metadata files and the data directory. */
 export const mountPoint = "/var/lib/datastore";
 /** The name of the marker: the JSON file at a volume's root that records which member owns the volume. */
-export const markerFileName = ".datastore.json";
+export const volumeMarkerFileName = ".datastore.json";
 /** The file at a volume's root that records which major version of the database last opened the data. */
-export const writtenByFileName = ".written-by";
+export const dataVersionFileName = ".written-by";
 const mountUnit = "var-lib-datastore.mount";
 /**
  * Shell condition that is true if the volume's metadata file says that the volume has held the cluster's data before.
  */
-export const hasHadDataCondition = `grep -Eq '"hasHadData"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${markerFileName}`;
+export const volumeHasHadDataCondition = `grep -Eq '"hasHadData"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${volumeMarkerFileName}`;
 /** Shell condition that is true if the volume's metadata file says that the cluster was stopped on purpose. */
-export const markedStoppedCondition = `grep -Eq '"held"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${markerFileName}`;
+export const memberMarkedStoppedCondition = `grep -Eq '"held"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${volumeMarkerFileName}`;
 
 /**
  * Returns the UUID for a member's file system, derived from the names of its stack, cluster and member and its volume
@@ -27,7 +27,7 @@ export const markedStoppedCondition = `grep -Eq '"held"[[:space:]]*:[[:space:]]*
  * A run may be interrupted after formatting a volume but before writing the marker file that names its owner. The UUID
  * lets the next run recognize that file system as its own.
  */
-function fileSystemUuid(owner: Owner, member: Member): string {
+function fileSystemUuid(owner: ClusterIdentity, member: Member): string {
   const hex = createHash("sha256")
     .update(JSON.stringify([owner.project, owner.stack, owner.cluster, member.name, member.volume]))
     .digest("hex");
@@ -78,17 +78,17 @@ export interface VolumeStatus extends VolumeMarker {
  */
 export async function observeDataVolume(
   guest: Guest,
-  owner: Owner,
+  owner: ClusterIdentity,
   member: Member,
   extraScript: string,
 ): Promise<[VolumeStatus, string]> {
-  const variables = sh`root=${mountPoint}; marker=${markerFileName}; ours=${fileSystemUuid(owner, member)}`;
-  const output = await guest.probe(`${findDeviceScript(member.volume)}${variables}
+  const variables = sh`root=${mountPoint}; marker=${volumeMarkerFileName}; ours=${fileSystemUuid(owner, member)}`;
+  const output = await guest.probe(`${findVolumeDeviceScript(member.volume)}${variables}
 look() {
   # A cut may leave a marker half written, under its other name.
   echo "files=$(ls -A "$root" | grep -cv "^$marker[.]" || true)"
   [ ! -s "$root/$marker" ] || echo "marker=$(tr -d '\\n' <"$root/$marker")"
-  [ ! -s "$root/${writtenByFileName}" ] || echo "writtenBy=$(cat "$root/${writtenByFileName}")"
+  [ ! -s "$root/${dataVersionFileName}" ] || echo "writtenBy=$(cat "$root/${dataVersionFileName}")"
   echo ---
   ${extraScript}
 }
@@ -126,7 +126,7 @@ case "$signature" in *TYPE=xfs*) unshare --mount --propagation private /bin/bash
 type DeviceFacts = Record<string, string | undefined>;
 
 /** Builds a volume's status, including who owns the volume, from the output of the script that inspects the device. */
-function parseVolumeStatus(facts: DeviceFacts, owner: Owner, member: Member): VolumeStatus {
+function parseVolumeStatus(facts: DeviceFacts, owner: ClusterIdentity, member: Member): VolumeStatus {
   const status = { mounted: facts.mounted === "yes", hasHadData: false, left: false, ...parseSizes(facts) };
   if (facts.disk === "absent") return { ...status, disk: "absent" };
   if (facts.disk === "blank") return { ...status, disk: "new" };
@@ -160,16 +160,20 @@ function describeForeignContent({ disk, PTTYPE: partitions, TYPE: type }: Device
  * Checks a file system that has no marker file to name its owner. Returns undefined if this package formatted it and it
  * is still empty. Otherwise returns the reason why it must not be used.
  */
-function checkUnmarkedFileSystem({ UUID: uuid, files }: DeviceFacts, owner: Owner, member: Member): string | undefined {
+function checkUnmarkedFileSystem(
+  { UUID: uuid, files }: DeviceFacts,
+  owner: ClusterIdentity,
+  member: Member,
+): string | undefined {
   if (uuid !== fileSystemUuid(owner, member)) return "it holds a file system without our marker";
   if (files === "0") return undefined;
   const content = JSON.stringify({ ...owner, member: member.name, hasHadData: true, left: false });
-  return `we formatted it, but its marker is gone: with ${content} in ${markerFileName} at its root it is taken as it is`;
+  return `we formatted it, but its marker is gone: with ${content} in ${volumeMarkerFileName} at its root it is taken as it is`;
 }
 
 /** Parses a volume's metadata file. Returns a problem description if the file is invalid or names another member. */
-function parseMarker(text: string, owner: Owner, member: Member): VolumeMarker | string {
-  const invalid = (why: string) => `its marker, ${markerFileName} at its root, ${why}`;
+function parseMarker(text: string, owner: ClusterIdentity, member: Member): VolumeMarker | string {
+  const invalid = (why: string) => `its marker, ${volumeMarkerFileName} at its root, ${why}`;
   let parsed: Record<string, unknown>;
   try {
     parsed = Object(JSON.parse(text)) as Record<string, unknown>;
@@ -192,7 +196,7 @@ const isRecord = (value: unknown): value is Record<string, string> => typeof val
 /**
  * The minimum fraction of a volume that its file system must fill. An encrypted volume loses some MiB to its header.
  */
-export const minFileSystemFraction = 0.95;
+export const minUsableVolumeFraction = 0.95;
 /** The bytes that XFS may leave unused at the end of a device, where no further allocation group fits. */
 const maxUnusedBytes = 2 ** 20;
 
@@ -201,7 +205,8 @@ export function isVolumeReady({ disk, mounted, bytes }: VolumeStatus, desiredGiB
   if (!mounted || disk !== "ours") return false;
   if (bytes === undefined) return true;
   return (
-    bytes.device - bytes.fileSystem < maxUnusedBytes && bytes.fileSystem >= desiredGiB * 2 ** 30 * minFileSystemFraction
+    bytes.device - bytes.fileSystem < maxUnusedBytes &&
+    bytes.fileSystem >= desiredGiB * 2 ** 30 * minUsableVolumeFraction
   );
 }
 
@@ -211,12 +216,12 @@ export function isVolumeReady({ disk, mounted, bytes }: VolumeStatus, desiredGiB
  */
 export async function observeDataVolumeOnceAttached(
   guest: Guest,
-  owner: Owner,
+  owner: ClusterIdentity,
   member: Member,
   extraScript: string,
 ): Promise<[VolumeStatus, string]> {
   let observation!: [VolumeStatus, string];
-  await eventually(
+  await waitUntil(
     `the volume ${member.volume} to appear on ${member.name}`,
     { seconds: 30, log: guest.log },
     async () => {
@@ -233,7 +238,12 @@ export async function observeDataVolumeOnceAttached(
  * Mounts a member's volume now and at each boot. A new volume is formatted first, and gets a marker file that names its
  * owner. The file system is grown to the volume's size, which is safe while the database is running.
  */
-export async function mountVolume(guest: Guest, owner: Owner, member: Member, desiredGiB?: number): Promise<void> {
+export async function mountVolume(
+  guest: Guest,
+  owner: ClusterIdentity,
+  member: Member,
+  desiredGiB?: number,
+): Promise<void> {
   const [status] = await observeDataVolume(guest, owner, member, ":");
   if (status.disk === "foreign")
     throw new Refused(
@@ -249,7 +259,7 @@ code=0; blkid -p "$device" >/dev/null || code=$?
 if [ $code = 2 ]; then mkfs.xfs -q -m uuid=${uuid} "$device"; fi
 mkdir -p ${mountPoint}
 [ "$(stat -c %a ${mountPoint})" = 700 ] || mountpoint -q ${mountPoint} || chmod 700 ${mountPoint}`;
-  await guest.run(`${findDeviceScript(member.volume)}${formatScript}`);
+  await guest.run(`${findVolumeDeviceScript(member.volume)}${formatScript}`);
   const device = `/dev/disk/by-uuid/${uuid}`;
   await guest.write(
     `/etc/systemd/system/${mountUnit}`,
@@ -269,18 +279,18 @@ chmod 755 ${mountPoint}`);
       `the volume ${member.volume} of ${member.name} changed from "${status.disk}" to "${mounted.disk}"`,
       "run `pulumi up` again to plan from the current state",
     );
-  if (mounted.disk === "new") await writeMarker(guest, owner, member, { hasHadData: false, left: false });
+  if (mounted.disk === "new") await writeVolumeMarker(guest, owner, member, { hasHadData: false, left: false });
   if (!isVolumeReady({ ...mounted, disk: "ours" }, desiredGiB)) await growFileSystem(guest, member, desiredGiB ?? 0);
 }
 
 /** Waits until the guest sees the volume's new size, which lags behind the cloud, and then grows the file system. */
 async function growFileSystem(guest: Guest, member: Member, desiredGiB: number): Promise<void> {
-  await eventually(
+  await waitUntil(
     `the volume of ${member.name} to have ${desiredGiB} GiB`,
     { seconds: 60, log: guest.log },
     async () => {
-      const bytes = Number(await guest.probe(`${findDeviceScript(member.volume)}blockdev --getsize64 "$device"`));
-      if (bytes >= desiredGiB * 2 ** 30 * minFileSystemFraction) return true;
+      const bytes = Number(await guest.probe(`${findVolumeDeviceScript(member.volume)}blockdev --getsize64 "$device"`));
+      if (bytes >= desiredGiB * 2 ** 30 * minUsableVolumeFraction) return true;
       return `${member.name} sees ${(bytes / 2 ** 30).toFixed(1)} GiB; check the actual size with \`openstack volume show ${member.volume}\``;
     },
   );
@@ -288,17 +298,22 @@ async function growFileSystem(guest: Guest, member: Member, desiredGiB: number):
 }
 
 /** Writes the metadata file that records a volume's owner and state. Returns false if it was already up to date. */
-export function writeMarker(guest: Guest, owner: Owner, member: Member, facts: VolumeMarker): Promise<boolean> {
+export function writeVolumeMarker(
+  guest: Guest,
+  owner: ClusterIdentity,
+  member: Member,
+  facts: VolumeMarker,
+): Promise<boolean> {
   const { hasHadData, left, chosenOver, held } = facts;
   const content = JSON.stringify({ ...owner, member: member.name, hasHadData, left, chosenOver, held });
-  return guest.write(`${mountPoint}/${markerFileName}`, `${content}\n`);
+  return guest.write(`${mountPoint}/${volumeMarkerFileName}`, `${content}\n`);
 }
 
 /**
  * Records on a member's volume that the member is stopped. Its database then starts neither at boot nor with `systemctl
  * start`. Throws unless the member's own volume is mounted.
  */
-export async function markStopped(guest: Guest, owner: Owner, member: Member): Promise<void> {
+export async function markMemberStopped(guest: Guest, owner: ClusterIdentity, member: Member): Promise<void> {
   const [status] = await observeDataVolume(guest, owner, member, ":");
   if (status.disk !== "ours" || !status.mounted)
     throw new Refused(
@@ -306,17 +321,17 @@ export async function markStopped(guest: Guest, owner: Owner, member: Member): P
       `the volume ${member.volume} of ${member.name} has the status "${status.disk}"${status.mounted ? "" : " and is not mounted"}`,
       "run `pulumi up` again to plan from the current state",
     );
-  await writeMarker(guest, owner, member, { ...status, held: true });
+  await writeVolumeMarker(guest, owner, member, { ...status, held: true });
 }
 
 /** Checks whether a member's volume records that the member must stay stopped. The volume must be mounted. */
-export const isMarkedStopped = async (guest: Guest): Promise<boolean> =>
-  (await guest.probe(`! ${markedStoppedCondition} 2>/dev/null || echo held`)) !== "";
+export const isMemberMarkedStopped = async (guest: Guest): Promise<boolean> =>
+  (await guest.probe(`! ${memberMarkedStoppedCondition} 2>/dev/null || echo held`)) !== "";
 
 /** Removes the "stay stopped" flag from a member's volume, so that its database can start again. */
-export async function clearStoppedMark(guest: Guest, owner: Owner, member: Member): Promise<void> {
+export async function clearMemberStoppedMark(guest: Guest, owner: ClusterIdentity, member: Member): Promise<void> {
   const [{ held, ...status }] = await observeDataVolume(guest, owner, member, ":");
-  if (held) await writeMarker(guest, owner, member, status);
+  if (held) await writeVolumeMarker(guest, owner, member, status);
 }
 
 /** Returns the used and total bytes of the data volume, or undefined if it is not mounted. */

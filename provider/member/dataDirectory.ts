@@ -1,6 +1,6 @@
 import type { Guest } from "../guest/guest";
 import { sh } from "../guest/shell";
-import { writeMarker, mountPoint } from "../guest/volume";
+import { writeVolumeMarker, mountPoint } from "../guest/volume";
 import type { Member } from "../planning/spec";
 import type { RunContext } from "./runContext";
 
@@ -34,9 +34,9 @@ export async function moveOldDataAside(
   const { owner } = cluster.spec;
   const guest = await cluster.guest(member.name);
   // Mark the member as removed first. After an interruption, the missing directory would otherwise look like data loss.
-  await writeMarker(guest, owner, member, { hasHadData: true, left: true });
+  await writeVolumeMarker(guest, owner, member, { hasHadData: true, left: true });
   const destination = `${folder}.left-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
   await guest.run(sh`[ ! -e ${folder} ] || mv -T ${folder} ${destination}
 rm -f ${stateFiles}; sync -f ${mountPoint}`);
-  await writeMarker(guest, owner, member, { hasHadData: false, left: false });
+  await writeVolumeMarker(guest, owner, member, { hasHadData: false, left: false });
 }

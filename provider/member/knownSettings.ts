@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Software } from "../planning/versions";
+import type { VendorAndVersion } from "../planning/versions";
 
 /** The setting names that each server version supports, keyed by a label such as `Redis 8.0`. */
 export type KnownSettings = Record<string, string[]>;
@@ -40,11 +40,11 @@ export interface SettingNameRules {
  *
  * The server may still accept a returned setting, because later releases and plugins add settings.
  */
-export function checkSettingNames(
+export function findUnrecognizedSettings(
   settings: string[],
   { plain, isMeantBy }: SettingNameRules,
   known: KnownSettings,
-  desired: Software,
+  desired: VendorAndVersion,
 ): UnknownSetting[] {
   const servers = Object.keys(known);
   const server = servers.find((each) => each.toLowerCase() === `${desired.vendor} ${desired.version}`);

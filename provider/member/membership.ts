@@ -1,5 +1,5 @@
-import { noServerChanges, type Desired } from "../planning/spec";
-import { namesWhere, type UnknownStatus, type MemberStatus, type Statuses } from "./status";
+import { noServerChanges, type DesiredClusterState } from "../planning/spec";
+import { memberNamesWhere, type UnobservedMemberStatus, type MemberStatus, type Statuses } from "./status";
 
 /** The members of a cluster, grouped by whether they stay or leave. */
 export interface Membership<Status> {
@@ -15,29 +15,29 @@ export interface Membership<Status> {
   idle: { toResize: string[]; toRebuild: string[] };
 }
 
-const notObserved: UnknownStatus = { is: "unreachable", why: "not observed" };
+const notObserved: UnobservedMemberStatus = { is: "unreachable", why: "not observed" };
 
 /**
  * Groups the members by whether they stay or are being removed. If a member is down and its server will be rebuilt, the
  * result holds its predicted status after the rebuild.
  */
-export function membershipOf<Status extends MemberStatus>(
-  { members, forget = [], pending = noServerChanges }: Desired,
+export function groupMembersForPlanning<Status extends MemberStatus>(
+  { members, forget = [], pending = noServerChanges }: DesiredClusterState,
   observed: Record<string, Status>,
   afterServerReplaced: (status: Status) => Status,
-): Membership<Status | UnknownStatus> {
+): Membership<Status | UnobservedMemberStatus> {
   const isDown = (name: string) => observed[name]?.is === "down";
   const toResize = members.filter((name) => name in pending.resize && isDown(name));
   const toRebuild = members.filter((name) => name in pending.rebuild && isDown(name));
 
   const statusOf = (name: string) =>
     toRebuild.includes(name) ? afterServerReplaced(observed[name]!) : (observed[name] ?? notObserved);
-  const staying = members.map((name): [string, Status | UnknownStatus] => [name, statusOf(name)]);
+  const staying = members.map((name): [string, Status | UnobservedMemberStatus] => [name, statusOf(name)]);
 
   const leaving = Object.entries(observed)
     .filter(([name]) => !members.includes(name))
     .sort(([a], [b]) => b.localeCompare(a, "en", { numeric: true }));
-  const forgotten = namesWhere(leaving, ({ is }, name) => is === "unreachable" && forget.includes(name));
+  const forgotten = memberNamesWhere(leaving, ({ is }, name) => is === "unreachable" && forget.includes(name));
 
   const counted = [...staying, ...leaving.filter(([name]) => !forgotten.includes(name))];
   return { staying, leaving, forgotten, counted, idle: { toResize, toRebuild } };

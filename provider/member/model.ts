@@ -1,7 +1,7 @@
-import type { UnknownStatus, MemberStatus, CommonHostStatus, Statuses } from "./status";
+import type { UnobservedMemberStatus, MemberStatus, CommonHostStatus, Statuses } from "./status";
 
 /** Pure functions that classify and predict member statuses for one database type, without connecting to a member. */
-export interface StatusModel<Status> {
+export interface StatusPredictionModel<Status> {
   /** The status of a new server with an empty volume. */
   newServer: Status;
   /** Predicts the status of a healthy member. Fields that survive a restart are copied from its `last` status. */
@@ -30,7 +30,7 @@ export interface StatusModel<Status> {
 }
 
 /** Returns the status of a member that could not be reached. */
-export const unreachableStatus = (why: string): UnknownStatus => ({ is: "unreachable", why });
+export const unreachableStatus = (why: string): UnobservedMemberStatus => ({ is: "unreachable", why });
 
 /** Returns the reason why a member was unreachable, or undefined if it was reached. */
 export const unreachableReason = (status: MemberStatus): string | undefined =>
@@ -90,20 +90,20 @@ const persistentFields = [
 ] as const;
 
 /** Picks the fields of a status that survive a restart: the common ones, and the datastore's `extra` ones. */
-export const pickPersistentFields = <Status extends CommonHostStatus, Key extends keyof Status>(
+export const pickFieldsSurvivingRestart = <Status extends CommonHostStatus, Key extends keyof Status>(
   status: Status,
   extra: readonly Key[],
 ): Pick<Status, Key | (typeof persistentFields)[number]> => pickFields(status, [...persistentFields, ...extra]);
 
 /** A member status whose `data` field is a boolean. Every database type except Galera uses this form. */
 type SimpleStatus<Held> =
-  | UnknownStatus
+  | UnobservedMemberStatus
   | (CommonHostStatus & { held?: Held } & ({ is: "down"; data: boolean } | { is: "starting" | "silent" | "up" }));
 
 const newServer = { is: "down" as const, data: false, ...newHostStatus };
 
 /** The default functions for predicting and classifying member statuses. Most database types extend this object. */
-export const defaultModel = {
+export const defaultStatusModel = {
   newServer,
   stopped: () => ({ is: "down" as const, data: true, ...readyHostStatus, held: true as const }),
   afterServerReplaced<Held>(status: SimpleStatus<Held>) {

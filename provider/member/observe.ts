@@ -1,11 +1,11 @@
 import { certificatesLoadedCondition } from "../guest/certificates";
-import { startGuardPath } from "../guest/guard";
+import { startGuardScriptPath } from "../guest/guard";
 import type { Guest } from "../guest/guest";
 import { printInstalledVersionScript, parseMajorVersion, listUnheldPackagesScript } from "../guest/packages";
 import { isVolumeReady, observeDataVolume, observeDataVolumeOnceAttached, type VolumeMarker } from "../guest/volume";
 import type { Member } from "../planning/spec";
-import { softwareOf } from "../planning/versions";
-import { defaultAuthorities, type CertificateStatus } from "../security/authorities";
+import { vendorAndVersionOf } from "../planning/versions";
+import { defaultCaNames, type CertificateStatus } from "../security/authorities";
 import { certificateStatusOf } from "../security/bundle";
 import type { RunContext } from "./runContext";
 import { matchesMajorVersion } from "./versions";
@@ -56,10 +56,10 @@ export async function observeMemberVolume(
 }
 
 /** Returns shell commands that print the installed server version, and whether the start guard script exists. */
-export const printServerVersionAndGuardScript = (
+export const printInstallStatusScript = (
   server: string,
 ): string => `echo "version=$(${printInstalledVersionScript(server)} || true)"
-[ ! -e ${startGuardPath} ] || echo guarded=yes`;
+[ ! -e ${startGuardScriptPath} ] || echo guarded=yes`;
 
 /** Returns a shell command that prints the first installed database package that is not on hold (`apt-mark hold`). */
 export const printUnheldPackageScript = (families: string[]): string =>
@@ -87,7 +87,8 @@ export const parsePackageStatus = (
   missing: string[],
   { spec }: RunContext,
 ): { installed: boolean; version?: string; unheld?: true } => ({
-  installed: missing.length === 0 && matchesMajorVersion(softwareOf(spec.options), version) && guarded === "yes",
+  installed:
+    missing.length === 0 && matchesMajorVersion(vendorAndVersionOf(spec.options), version) && guarded === "yes",
   ...(version !== "" && { version: parseMajorVersion(version) }),
   ...(unheldPackage !== "" && { unheld: true as const }),
 });
@@ -97,7 +98,7 @@ export const parseCertificateStatus = (
   { bundle = "", record, dropped }: ScriptOutput,
   { spec, authority }: RunContext,
 ): CertificateStatus =>
-  certificateStatusOf(spec.authorities ?? defaultAuthorities, authority, {
+  certificateStatusOf(spec.authorities ?? defaultCaNames, authority, {
     bundle: Buffer.from(bundle, "base64").toString(),
     record,
     dropped,

@@ -1,19 +1,19 @@
-import { offlineServerSteps, parallelSteps, pendingChangeNote, type Step } from "../planning/step";
-import { noServerChanges, type PendingServerChanges, type Desired } from "../planning/spec";
+import { offlineResizeOrRebuildSteps, parallelSteps, stepNoteForPendingChange, type Step } from "../planning/step";
+import { noServerChanges, type PendingServerChanges, type DesiredClusterState } from "../planning/spec";
 import {
   planMajorUpgrades,
   installSteps,
-  withUpgradeNotes,
+  addUpgradeNotesToRebuilds,
   type MajorUpgrade,
   type UpgradePaths,
 } from "../planning/versions";
-import { planConfigureSteps, defaultAuthorities } from "../security/authorities";
-import { namesWhere, type MemberStatus, type CommonHostStatus, type Statuses } from "./status";
+import { planConfigureSteps, defaultCaNames } from "../security/authorities";
+import { memberNamesWhere, type MemberStatus, type CommonHostStatus, type Statuses } from "./status";
 import type { Membership } from "./membership";
 
 /** The input that every phase of planning receives: the desired state, the observed state and the pending changes. */
 export interface PlanContext<Status> extends Membership<Status> {
-  desired: Desired;
+  desired: DesiredClusterState;
   observed: Record<string, Status>;
   /** The pending major version upgrades, by member. */
   upgrades: Record<string, MajorUpgrade>;
@@ -23,14 +23,14 @@ export interface PlanContext<Status> extends Membership<Status> {
 
 /** Builds the input for planning, including any pending major upgrades. Throws `Refused` for an unsupported upgrade. */
 export function planContextOf<Status extends MemberStatus>(
-  desired: Desired,
+  desired: DesiredClusterState,
   observed: Record<string, Status>,
   membership: Membership<Status>,
   upgradePaths: UpgradePaths,
 ): PlanContext<Status> {
   const { members, version, pending = noServerChanges } = desired;
   const upgrades = planMajorUpgrades(version, reachableMembers(members, observed), pending, upgradePaths);
-  return { ...membership, desired, observed, upgrades, pending: withUpgradeNotes(pending, upgrades) };
+  return { ...membership, desired, observed, upgrades, pending: addUpgradeNotesToRebuilds(pending, upgrades) };
 }
 
 /** Returns the members whose host status is known. */
@@ -71,25 +71,25 @@ export function planHostPreparation<Status extends MemberStatus>(
   { guests, inTurn = [], mayRun, evidence }: HostPreparation<Status>,
 ): Step<"rebuild" | "resize" | "install" | "mount" | "configure">[] {
   const { desired, counted, upgrades, pending, idle: down } = context;
-  const toInstall = namesWhere(
+  const toInstall = memberNamesWhere(
     guests,
     ({ installed, unheld }, name) => (!installed || unheld === true) && !isAwaitingRebuild(context, name),
   );
-  const unmounted = namesWhere(guests, ({ mounted }) => !mounted);
+  const unmounted = memberNamesWhere(guests, ({ mounted }) => !mounted);
   return [
-    ...offlineServerSteps("rebuild", down.toRebuild, pending.rebuild),
-    ...offlineServerSteps("resize", down.toResize, pending.resize),
+    ...offlineResizeOrRebuildSteps("rebuild", down.toRebuild, pending.rebuild),
+    ...offlineResizeOrRebuildSteps("resize", down.toResize, pending.resize),
     ...installSteps(
       toInstall.filter((name) => !inTurn.includes(name)),
       upgrades,
     ),
     ...toInstall.filter((name) => inTurn.includes(name)).flatMap((name) => installSteps([name], upgrades)),
-    ...parallelSteps("mount", unmounted).map((step) => ({ ...step, ...pendingChangeNote("volume", counted) })),
+    ...parallelSteps("mount", unmounted).map((step) => ({ ...step, ...stepNoteForPendingChange("volume", counted) })),
     ...planConfigureSteps(
-      desired.authorities ?? defaultAuthorities,
+      desired.authorities ?? defaultCaNames,
       counted.filter(([name, status]) => desired.members.includes(name) || mayRun(status)),
-      (predicate) => namesWhere(guests, predicate),
-      { settings: pendingChangeNote("settings", counted).note, evidence: evidence(counted) },
+      (predicate) => memberNamesWhere(guests, predicate),
+      { settings: stepNoteForPendingChange("settings", counted).note, evidence: evidence(counted) },
     ),
   ];
 }
@@ -100,7 +100,7 @@ export function planHostPreparation<Status extends MemberStatus>(
  * - A pending resize replaces the restart, because it reboots the server.
  * - A pending rebuild erases the root disk, so the host is set up again and `rejoinSteps` bring the member back.
  */
-export const planRestartRounds = <Action extends string>(
+export const planRestartStepsPerMember = <Action extends string>(
   on: string[],
   { upgrades, pending: { resize, rebuild } }: Pick<PlanContext<unknown>, "upgrades" | "pending">,
   rejoinSteps: (name: string) => Step<Action>[],
@@ -109,7 +109,7 @@ export const planRestartRounds = <Action extends string>(
     if (rebuild[name] !== undefined)
       return [
         { do: "rebuild", on: [name], note: rebuild[name] },
-        ...offlineServerSteps("resize", name in resize ? [name] : [], resize),
+        ...offlineResizeOrRebuildSteps("resize", name in resize ? [name] : [], resize),
         ...installSteps([name], upgrades),
         { do: "mount", on: [name] },
         { do: "configure", on: [name] },

@@ -4,7 +4,7 @@ import { isUnitConfirmedStopped, readUnitState } from "../guest/unit";
 import { mountVolume } from "../guest/volume";
 import type { Member } from "../planning/spec";
 import type { RunContext } from "./runContext";
-import { fetchUpgrade, addConfiguredAptSource, type ServerPackages } from "./upgrade";
+import { downloadPendingUpgrade, addConfiguredAptSource, type ServerPackages } from "./upgrade";
 import { matchesMajorVersion, refuseIfWrongMajorVersion, versionToInstall } from "./versions";
 
 /** The datastore-specific part of installing a database's packages. */
@@ -49,7 +49,7 @@ export async function installDatabasePackages(
   );
   await holdPackages(guest, families);
   if (!isUnitConfirmedStopped(await readUnitState(guest, unit))) return;
-  const failure = await (await fetchUpgrade(cluster, member, serverPackages))();
+  const failure = await (await downloadPendingUpgrade(cluster, member, serverPackages))();
   if (failure) throw failure;
 }
 

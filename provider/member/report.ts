@@ -1,6 +1,6 @@
 import type { Guest } from "../guest/guest";
 import { isUnitDown } from "../guest/unit";
-import { isMarkedStopped } from "../guest/volume";
+import { isMemberMarkedStopped } from "../guest/volume";
 import type { RunState } from "../planning/spec";
 
 /** The row that the `status` command prints for a member that is deliberately kept stopped. */
@@ -17,11 +17,11 @@ interface HeldMemberReport {
  * - `server` is the database's display name.
  * - `wanted` is the cluster's desired state.
  */
-export async function reportIfHeldStopped(
+export async function statusRowIfKeptStopped(
   guest: Guest,
   { unit, server, wanted: desired }: { unit: string; server: string; wanted: RunState | undefined },
 ): Promise<HeldMemberReport | undefined> {
-  if (!isUnitDown(unit) || !(await isMarkedStopped(guest))) return undefined;
+  if (!isUnitDown(unit) || !(await isMemberMarkedStopped(guest))) return undefined;
   const wrong = { what: `${server} on ${guest.name} is held stopped, but should be running` };
   return { role: "stopped", state: "held", ...(desired !== "stopped" && { wrong }) };
 }

@@ -1,6 +1,6 @@
 import { Refused } from "../errors";
 import { recreateMemberAdvice } from "../planning/versions";
-import { namesOf, namesWhere, statusesWhere, type MemberStatus, type Statuses } from "./status";
+import { namesFromStatuses, memberNamesWhere, statusesWhere, type MemberStatus, type Statuses } from "./status";
 import type { Membership } from "./membership";
 
 /** A safety check that runs before planning. Returns a `Refused` error if the members' state makes a change unsafe. */
@@ -32,12 +32,12 @@ const hasPendingFix = (status: MemberStatus): boolean =>
  *
  * `planRestoresAccess` exempts an unresponsive member if the plan itself will make that member respond again.
  */
-export function checkAllMembersObserved<Status extends MemberStatus>(
+export function checkAllMemberStatesKnown<Status extends MemberStatus>(
   { staying, counted }: Pick<Membership<Status>, "staying" | "counted">,
   describeMembers: (statuses: Statuses<Status>) => string,
   planRestoresAccess: (status: Status) => boolean = () => false,
 ): Refused | undefined {
-  const desired = namesOf(staying);
+  const desired = namesFromStatuses(staying);
   const mayRecover = (status: Status, name: string) =>
     planRestoresAccess(status) || (hasPendingFix(status) && desired.includes(name));
   const unobserved = statusesWhere(
@@ -55,7 +55,7 @@ export function checkAllMembersObserved<Status extends MemberStatus>(
     remedies.push(
       "If a setting makes the database unresponsive, revert it in `configuration`, then run `pulumi refresh` and `pulumi up`",
     );
-  const leavingNames = namesWhere(unobserved, (_, name) => !desired.includes(name));
+  const leavingNames = memberNamesWhere(unobserved, (_, name) => !desired.includes(name));
   if (leavingNames.length > 0)
     remedies.push(`If a member being removed is permanently lost, list it in forget: ${JSON.stringify(leavingNames)}`);
   return new Refused(
@@ -69,7 +69,7 @@ export function checkAllMembersObserved<Status extends MemberStatus>(
  * Refuses any change while a member's volume holds data that is not recognized as that member's. There is no override,
  * because the data may belong to someone else.
  */
-export function checkNoForeignVolume<Status extends MemberStatus>(
+export function checkNoUnrecognizedVolume<Status extends MemberStatus>(
   statuses: Statuses<Status>,
   describeMembers: (statuses: Statuses<Status>) => string,
 ): Refused | undefined {
@@ -96,8 +96,8 @@ export function checkNoDataMissing<Status extends MemberStatus & { data?: boolea
     (status) => status.is === "down" && status.hasHadData && status.data === false && !status.left,
   );
   if (missingData.length === 0) return undefined;
-  const leavingNames = namesOf(missingData).filter((name) => namesOf(leaving).includes(name));
-  const otherHolders = holders.filter((name) => !namesOf(missingData).includes(name));
+  const leavingNames = namesFromStatuses(missingData).filter((name) => namesFromStatuses(leaving).includes(name));
+  const otherHolders = holders.filter((name) => !namesFromStatuses(missingData).includes(name));
   const remedies = [
     "attach the volume that holds its data",
     otherHolders.length > 0
@@ -117,7 +117,7 @@ export function checkNoDataMissing<Status extends MemberStatus & { data?: boolea
  * Refuses to replace a server while other members are out of service, because the replacement would take down one more
  * member. `evidence` describes the members' statuses for the error message.
  */
-export function checkOthersAreServing(notServing: string[], evidence: string): Refused | undefined {
+export function checkOtherMembersAreServing(notServing: string[], evidence: string): Refused | undefined {
   if (notServing.length === 0) return undefined;
   return new Refused(
     "cannot replace a member's server unless all other members are running",

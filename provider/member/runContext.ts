@@ -1,4 +1,4 @@
-import type { Authority } from "../document/inputs";
+import type { CertificateAuthority } from "../document/inputs";
 import type { Guest } from "../guest/guest";
 import { memberNamesOf, type PendingServerChanges, type Member, type ClusterSpec } from "../planning/spec";
 
@@ -19,7 +19,7 @@ export interface RunContext<Options = unknown> {
   leaving: Member[];
   /** The database passwords. The current password comes first, followed by previous passwords that are still valid. */
   passwords: [present: string, ...former: string[]];
-  authority: Authority;
+  authority: CertificateAuthority;
   /**
    * Whether the members are only being inspected for a report. If so, the inspection must not wait or start anything.
    */
@@ -39,13 +39,13 @@ export const allMemberNames = ({ spec, leaving }: Pick<RunContext, "spec" | "lea
   memberNamesOf({ members: [...spec.members, ...leaving] });
 
 /** Returns the guests of all members except the named one. */
-export const otherGuests = (cluster: RunContext, name: string): Promise<Guest>[] =>
+export const guestsOfOtherMembers = (cluster: RunContext, name: string): Promise<Guest>[] =>
   allMemberNames(cluster)
     .filter((other) => other !== name)
     .map(cluster.guest);
 
 /** Returns a step handler that runs `operation` once for all members of a step, instead of once per member. */
-export const oncePerStep =
+export const oncePerStepHandler =
   <Options, PlannedStep extends { on: string[] }>(
     operation: (cluster: RunContext<Options>, members: Member[], step: PlannedStep) => Promise<void>,
   ) =>

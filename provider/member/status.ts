@@ -24,14 +24,14 @@ export interface CommonHostStatus extends CertificateStatus, MemberVersions {
 }
 
 /** The status of a member that could not be observed, with the reason. */
-export type UnknownStatus = { is: "unreachable"; why: string } | { is: "foreign"; why: string };
+export type UnobservedMemberStatus = { is: "unreachable"; why: string } | { is: "foreign"; why: string };
 
 /**
  * The part of a member's status that all database types share. `silent` means that the database process is running but
  * does not respond, so only facts about the host are known.
  */
 export type MemberStatus =
-  | UnknownStatus
+  | UnobservedMemberStatus
   | ({ is: "down" } & CommonHostStatus)
   | ({ is: "starting" } & CommonHostStatus)
   | ({ is: "silent"; why: string } & CommonHostStatus)
@@ -45,7 +45,7 @@ export type MemberStatus =
  * A member that is down also reports whether it has data.
  */
 export type DatastoreStatus<Host extends CommonHostStatus, View> =
-  | UnknownStatus
+  | UnobservedMemberStatus
   | ({ is: "down"; data: boolean } & Host)
   | ({ is: "starting" } & Host)
   | ({ is: "silent"; why: string } & Host)
@@ -53,7 +53,7 @@ export type DatastoreStatus<Host extends CommonHostStatus, View> =
 
 export type Statuses<Status> = [name: string, status: Status][];
 
-export const namesOf = (statuses: Statuses<unknown>): string[] => statuses.map(([name]) => name);
+export const namesFromStatuses = (statuses: Statuses<unknown>): string[] => statuses.map(([name]) => name);
 
 /** Returns the members, with their statuses, that satisfy a predicate. */
 export const statusesWhere = <Status>(
@@ -62,10 +62,10 @@ export const statusesWhere = <Status>(
 ): Statuses<Status> => statuses.filter(([name, status]) => predicate(status, name));
 
 /** Returns the names of the members that satisfy a predicate. */
-export const namesWhere = <Status>(
+export const memberNamesWhere = <Status>(
   statuses: Statuses<Status>,
   predicate: (status: Status, name: string) => boolean,
-): string[] => namesOf(statusesWhere(statuses, predicate));
+): string[] => namesFromStatuses(statusesWhere(statuses, predicate));
 
 /**
  * Summarises members for a message. Members with the same description are listed together: "db-1, db-2 are down; db-3
@@ -83,8 +83,8 @@ export function summarizeMembers<Status>(statuses: Statuses<Status>, describe: (
 }
 
 /** Describes a member that is unreachable, starting, unresponsive, or attached to an unrecognized volume. */
-export function describeUncertainState(
-  status: UnknownStatus | { is: "starting" } | { is: "silent"; why: string },
+export function describeNeitherUpNorDown(
+  status: UnobservedMemberStatus | { is: "starting" } | { is: "silent"; why: string },
 ): string {
   switch (status.is) {
     case "unreachable":
@@ -102,6 +102,6 @@ export function describeUncertainState(
  * Returns a suffix for a member's description, such as ", removed from the cluster". The suffix is empty unless the
  * member was removed or is kept stopped.
  */
-export function describeMarker({ left, held }: Pick<CommonHostStatus, "left" | "held">): string {
+export function describeVolumeMarker({ left, held }: Pick<CommonHostStatus, "left" | "held">): string {
   return `${left ? ", removed from the cluster" : ""}${held ? ", held stopped" : ""}`;
 }

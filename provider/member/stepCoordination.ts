@@ -24,7 +24,7 @@ export function memoizePerStep<Result>(step: Step, key: string, compute: () => P
  * Runs `operation` after the operations that other members queued for the same plan step. If one operation fails, the
  * later ones do not run.
  */
-export function runOneAtATime(step: Step, name: string, operation: () => Promise<void>): Promise<void> {
+export function runOneMemberAtATime(step: Step, name: string, operation: () => Promise<void>): Promise<void> {
   const previous = lastOperationByStep.get(step)?.catch(() => {
     throw new Error(
       `cannot continue with ${name}, because a member before it failed to come back. Run \`pulumi up\` again to resume`,

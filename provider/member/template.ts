@@ -23,7 +23,7 @@ export function escapeRedisValue(value: unknown): string {
  * Validates a value for a systemd unit file or hosts file, and returns it unescaped. Throws if the value contains a
  * character that could be read as syntax.
  */
-export const requirePlainWord: ValueEscaper = (value) => {
+export const requireSafeConfigValue: ValueEscaper = (value) => {
   const text = String(value);
   if (!/^[\w./:@%=,+-]+$/.test(text))
     throw new Error(

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { dirname } from "node:path/posix";
-import { aptGetCommand, aptError, runAptScript } from "../guest/apt";
+import { aptGetCommand, buildAptFailureError, runAptScript } from "../guest/apt";
 import type { Guest } from "../guest/guest";
 import {
   listInstalledPackagesScript,
@@ -39,13 +39,16 @@ const readUpgradeMarker = async (guest: Guest): Promise<string> =>
   (await guest.probe(sh`cat ${upgradeMarkerFile} 2>/dev/null || true`)).trim();
 
 /** A shell command that prints the hash of the `upgradeTrigger` value that was last applied on a member. */
-export const printUpgradeMarkerScript = `echo "upgraded=$(cat ${upgradeMarkerFile} 2>/dev/null)"`;
+export const printLastUpgradeHashScript = `echo "upgraded=$(cat ${upgradeMarkerFile} 2>/dev/null)"`;
 
 /**
  * Checks whether a member has had the package upgrade that `upgradeTrigger` requests. The first argument is the parsed
  * output of `printLastUpgradeHashScript`.
  */
-export function isUpgraded({ upgraded }: Record<string, string | undefined>, { spec }: RunContext): boolean {
+export function isPackageUpgradeApplied(
+  { upgraded }: Record<string, string | undefined>,
+  { spec }: RunContext,
+): boolean {
   const desired = desiredUpgradeHash(spec.options);
   return desired === undefined || upgraded === desired;
 }
@@ -67,7 +70,7 @@ type InstallUpgrade = () => Promise<Error | undefined>;
  * point, so a failed download causes no downtime. Returns a function that installs the packages once the server is
  * down.
  */
-export async function fetchUpgrade(
+export async function downloadPendingUpgrade(
   cluster: RunContext,
   member: Member,
   packages: ServerPackages,
@@ -96,7 +99,7 @@ dpkg --configure -a && fetch 120 ${aptGetCommand} update && fetch 600 ${aptGetCo
     900,
   );
   if ((await guest.probe(sh`[ ! -e ${downloadMarker} ] || echo yes`)) === "")
-    throw await aptError(guest, "upgrade", names);
+    throw await buildAptFailureError(guest, "upgrade", names);
   const installed = parseMajorVersion(await readInstalledVersion(guest, server.name));
   refuseIfWrongMajorVersion(
     server,
@@ -125,5 +128,5 @@ apt-mark hold ${names} >/dev/null
 rm -f ${blockStartDropIn}; systemctl daemon-reload`,
     1800,
   );
-  return (await readUpgradeMarker(guest)) === upgradeHash ? undefined : aptError(guest, "upgrade", names);
+  return (await readUpgradeMarker(guest)) === upgradeHash ? undefined : buildAptFailureError(guest, "upgrade", names);
 }

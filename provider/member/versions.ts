@@ -2,8 +2,8 @@ import { Refused } from "../errors";
 import { findInstalledMajorVersion, readInstalledVersion } from "../guest/packages";
 import { observeDataVolume } from "../guest/volume";
 import type { Member } from "../planning/spec";
-import { softwareOf } from "../planning/versions";
-import { otherGuests, type RunContext } from "./runContext";
+import { vendorAndVersionOf } from "../planning/versions";
+import { guestsOfOtherMembers, type RunContext } from "./runContext";
 
 /** The package that determines the database's version. */
 export interface ServerPackage {
@@ -18,8 +18,8 @@ export const matchesMajorVersion = ({ version }: { version?: string }, packageVe
 
 /** Returns the `version` option or, if it is not set, the major version that the other members have. */
 const clusterVersion = async (cluster: RunContext, name: string, server: ServerPackage): Promise<string | undefined> =>
-  softwareOf(cluster.spec.options).version ??
-  (await findInstalledMajorVersion(otherGuests(cluster, name), server.name));
+  vendorAndVersionOf(cluster.spec.options).version ??
+  (await findInstalledMajorVersion(guestsOfOtherMembers(cluster, name), server.name));
 
 /**
  * Returns the major version to install on a member. It is the first of these that exists:

@@ -26,25 +26,25 @@ export interface ApprovedPlan {
   resuming: boolean;
 }
 
-export const unrestricted = { required: "never" } as const;
-export const disruptive = { required: "unlessResuming" } as const;
-export const irreversible = { required: "always" } as const;
+export const approvalNeverRequired = { required: "never" } as const;
+export const approvalRequiredUnlessResuming = { required: "unlessResuming" } as const;
+export const approvalAlwaysRequired = { required: "always" } as const;
 
 /** The approval rules for the steps that all datastores have. */
 export const commonApprovalRules = {
-  install: unrestricted,
-  mount: unrestricted,
-  configure: unrestricted,
-  secure: unrestricted,
-  join: unrestricted,
-  verify: unrestricted,
-  bootstrap: irreversible,
-  clean: disruptive,
-  leave: disruptive,
-  hold: disruptive,
-  restart: { ...disruptive, coveredBy: ["resize", "rebuild"] as const },
-  resize: disruptive,
-  rebuild: disruptive,
+  install: approvalNeverRequired,
+  mount: approvalNeverRequired,
+  configure: approvalNeverRequired,
+  secure: approvalNeverRequired,
+  join: approvalNeverRequired,
+  verify: approvalNeverRequired,
+  bootstrap: approvalAlwaysRequired,
+  clean: approvalRequiredUnlessResuming,
+  leave: approvalRequiredUnlessResuming,
+  hold: approvalRequiredUnlessResuming,
+  restart: { ...approvalRequiredUnlessResuming, coveredBy: ["resize", "rebuild"] as const },
+  resize: approvalRequiredUnlessResuming,
+  rebuild: approvalRequiredUnlessResuming,
 } satisfies ApprovalRules;
 
 /**

@@ -33,7 +33,7 @@ export const areAllMembersUp = (members: string[], observed: Record<string, unkn
  * The canary is the last member, because most clients connect to the first. A preview cannot find out which member the
  * clients really use.
  */
-export function deferredByCanary(
+export function membersWaitingForCanary(
   members: string[],
   observed: Record<string, unknown>,
   pending: PendingServerChanges = noServerChanges,
@@ -51,7 +51,7 @@ export function deferredByCanary(
  * last member) may be down or already changed by then. The other members are returned only if all of them are up and
  * still need the change.
  */
-export function stillDeferredByCanary(
+export function membersWaitingForResumedCanary(
   members: string[],
   observed: Record<string, unknown>,
   pending: PendingServerChanges,
@@ -73,7 +73,7 @@ const hasPendingChange = (
  * Makes the members that wait for a canary look up to date, so that the planner does not change them. `deferred` names
  * those members. In the returned statuses they have no version, and their packages count as installed.
  */
-export const maskDeferredChanges = <Status>(
+export const hideChangesWaitingForCanary = <Status>(
   deferred: string[],
   observed: Record<string, Status>,
 ): Record<string, Status> =>
@@ -94,7 +94,7 @@ export const maskDeferredChanges = <Status>(
   );
 
 /** Returns the pending resizes and rebuilds, leaving out those of the members listed in `deferred`. */
-export function pendingChangesExcept(
+export function omitServerChangesOfMembers(
   deferred: string[],
   { resize, rebuild }: PendingServerChanges,
 ): PendingServerChanges {

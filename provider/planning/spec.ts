@@ -12,14 +12,14 @@ export interface Member {
 /**
  * The identity of a cluster. It is written to each data volume, so that no cluster uses another's volume by mistake.
  */
-export interface Owner {
+export interface ClusterIdentity {
   project: string;
   stack: string;
   cluster: string;
 }
 
 /** The user's decision on how to recover a cluster that is down, when the planner cannot decide safely. */
-export interface Recovery {
+export interface RecoveryDecision {
   /** The member whose data the cluster is started from. */
   from: string;
   /** A hash of the state that all members were in when the user made the decision. */
@@ -30,7 +30,7 @@ export interface Recovery {
 export type RunState = "running" | "stopped";
 
 /** The options for rolling a change out to the members. */
-export interface Rollout {
+export interface RolloutOptions {
   /** Whether to change only one member in this run, and the others in the next. */
   canary?: boolean;
   /** The seconds to wait after a member is healthy again, before the next one is changed. */
@@ -41,21 +41,21 @@ export interface Rollout {
 
 /** The specification of a cluster. Planners use only the member names, because addresses are unknown in a preview. */
 export interface ClusterSpec<Options> {
-  owner: Owner;
+  owner: ClusterIdentity;
   members: Member[];
   options: Options;
   forget?: string[];
   /** The names of the certificate authorities. All are trusted, and the first signs the members' certificates. */
   authorities?: string[];
-  recovery?: Recovery;
-  rollout?: Rollout;
+  recovery?: RecoveryDecision;
+  rollout?: RolloutOptions;
   state?: RunState;
   /** The requested size of each member's data volume, in GiB. */
   volumeSizes?: Record<string, number | undefined>;
 }
 
 /** The desired state that a planner works towards. It identifies members by name only. */
-export interface Desired<Options = unknown> {
+export interface DesiredClusterState<Options = unknown> {
   members: string[];
   /** The datastore's options. Undefined while they are unknown in a preview. */
   options?: Options;
@@ -71,7 +71,7 @@ export interface Desired<Options = unknown> {
   vendor?: string;
   version?: string;
   /** The user's recovery decision. It applies only while no member is running. */
-  recovery?: Recovery;
+  recovery?: RecoveryDecision;
   /** The number of members that may be out of service at once. Default: 1. */
   maxUnavailable?: number;
   /** Whether one member gets a change first, and the others only in the next run. */
@@ -92,5 +92,5 @@ export const memberNamesOf = ({ members }: Pick<ClusterSpec<unknown>, "members">
   members.map(({ name }) => name);
 
 /** Returns the members that are being removed: those in `known` that the desired cluster does not list. */
-export const leavingMembersOf = (desired: Pick<ClusterSpec<unknown>, "members">, known: Member[]): Member[] =>
+export const membersBeingRemoved = (desired: Pick<ClusterSpec<unknown>, "members">, known: Member[]): Member[] =>
   known.filter(({ name }) => !memberNamesOf(desired).includes(name));

@@ -22,7 +22,7 @@ export const sequentialSteps = <Action extends string>(action: Action, on: strin
   on.flatMap((name) => parallelSteps(action, [name]));
 
 /** Returns a placeholder step for each action that is set to true. Its members are filled in by a later plan. */
-export const stepsWithoutMembers = <Action extends string>(actions: Record<Action, boolean>): Step<Action>[] =>
+export const buildPlaceholderSteps = <Action extends string>(actions: Record<Action, boolean>): Step<Action>[] =>
   (Object.keys(actions) as Action[]).filter((action) => actions[action]).map((action) => ({ do: action, on: [] }));
 
 /**
@@ -36,7 +36,7 @@ export const restartUnresponsiveSteps = (on: string[]): Step<"restart">[] =>
  * Returns the steps that resize or rebuild servers whose databases are down. Such servers have no clients, so all
  * servers with the same target flavor or image change in parallel.
  */
-export const offlineServerSteps = <Action extends "resize" | "rebuild">(
+export const offlineResizeOrRebuildSteps = <Action extends "resize" | "rebuild">(
   action: Action,
   on: string[],
   targets: Record<string, string>,
@@ -71,7 +71,7 @@ export function maxUnavailableForQuorum(count: number, noun = "members"): { most
  * that each step finishes on all of those members before the next step begins.
  * @param sequentialActions Actions that run on one member at a time, even in a merged round.
  */
-export function inBatches<Action extends string>(
+export function batchRollingUpdateSteps<Action extends string>(
   queues: Step<Action>[][][],
   batchSize: number,
   sequentialActions: Action[],
@@ -95,14 +95,16 @@ export function inBatches<Action extends string>(
       });
     }),
   );
-  return remaining.length === 0 ? steps : [...steps, ...inBatches(remaining, batchSize, sequentialActions)];
+  return remaining.length === 0
+    ? steps
+    : [...steps, ...batchRollingUpdateSteps(remaining, batchSize, sequentialActions)];
 }
 
 /**
  * Returns the note that a preview prints beside a step that changes settings, volume size or passwords. The text comes
  * from `field` in the first status that has it.
  */
-export const pendingChangeNote = (
+export const stepNoteForPendingChange = (
   field: "settings" | "volume" | "passwords",
   statuses: [name: string, status: object][],
 ): Pick<Step, "note"> => {

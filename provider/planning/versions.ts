@@ -18,13 +18,13 @@ export interface MemberVersions {
 }
 
 /** The options that select the database software. All datastores share them. */
-export interface Software {
+export interface VendorAndVersion {
   vendor?: string;
   version?: string;
 }
 
-export function softwareOf(options: unknown): Software {
-  const { vendor, version } = (options ?? {}) as Software;
+export function vendorAndVersionOf(options: unknown): VendorAndVersion {
+  const { vendor, version } = (options ?? {}) as VendorAndVersion;
   return { vendor, version };
 }
 
@@ -32,7 +32,7 @@ export function softwareOf(options: unknown): Software {
  * Returns a member's status with a missing version filled in from the previous `version` argument. This applies only if
  * the database is installed but its version was never observed.
  */
-export const withAssumedVersion = <Status extends MemberVersions & { installed: boolean }>(
+export const fillInMissingVersion = <Status extends MemberVersions & { installed: boolean }>(
   status: Status,
   previousOptions: { version?: string } | undefined,
 ): Status =>
@@ -171,7 +171,7 @@ const newestOf = (versions: string[]): string =>
   versions.reduce((best, each) => (isOlderVersion(best, each) ? each : best));
 
 /** Appends each member's major upgrade to its pending image, so that the plan shows "debian-13, 10.11 to 11.8". */
-export const withUpgradeNotes = (
+export const addUpgradeNotesToRebuilds = (
   pending: PendingServerChanges,
   upgrades: Record<string, MajorUpgrade>,
 ): PendingServerChanges => ({

@@ -1,33 +1,38 @@
 import { randomBytes } from "node:crypto";
 import type { dynamic } from "@pulumi/pulumi";
-import { changedProperties, hasUnknownMembers, type ClusterDocument, type RawProperties } from "../document/changes";
-import type { Authority, Inputs } from "../document/inputs";
-import { interruptedRuns, withArguments } from "../document/journal";
-import { describePendingMoves, moveOneAtATimeAdvice, type ObservedPlacement } from "../document/placement";
+import {
+  changedProperties,
+  hasUnknownMembers,
+  type ClusterPlanningInputs,
+  type RawProperties,
+} from "../document/changes";
+import type { CertificateAuthority, Inputs } from "../document/inputs";
+import { interruptedRuns, withRecordedRunArguments } from "../document/journal";
+import { describeMisplacedMembers, replaceOneMemberPerRunAdvice, type ObservedPlacement } from "../document/placement";
 import { redactCheckFailure, isUnknown, toPlainJson, markValuesAsSecret } from "../document/unknowns";
 import { describeSteps } from "../planning/step";
-import { defaultAuthorities } from "../security/authorities";
+import { defaultCaNames } from "../security/authorities";
 import { listAuthorities, combineAuthorities } from "../security/bundle";
 import { newAuthority } from "../security/certificates";
 import { unknownSettingWarnings } from "./unknownSettings";
-import { inputsFromJournal, checkChangeIsJournaled, type JournalView } from "./journal";
+import { inputsFromJournal, checkChangeIsJournaled, type JournalPassedToCluster } from "./journal";
 import {
   checkUpdateOnlyArguments,
   checkPlacementChange,
   preexistingValidationFailures,
-  validateChange,
+  validateClusterChange,
 } from "./refusals";
-import { planFromState, creationSteps } from "./storedPlan";
-import { changeTitle } from "./title";
-import { argumentName, printPreviewLines } from "./messages";
+import { planFromStoredState, planClusterCreation } from "./storedPlan";
+import { summarizeClusterChange } from "./title";
+import { toUserArgumentName, printPreviewLines } from "./messages";
 
 /** Implements Pulumi's `check` for the Cluster resource: validates and completes its inputs. */
-export async function check(
+export async function checkClusterInputs(
   olds: RawProperties | undefined,
-  news: RawProperties & { journal?: JournalView },
+  news: RawProperties & { journal?: JournalPassedToCluster },
 ): Promise<dynamic.CheckResult> {
   const isReplacement = previousInputs(olds) === undefined && news.journal?.clusterExists;
-  return isReplacement ? refuseReplacement(news as ClusterDocument) : completeDocument(olds, news);
+  return isReplacement ? refuseReplacement(news as ClusterPlanningInputs) : completeDocument(olds, news);
 }
 
 /**
@@ -40,21 +45,21 @@ async function completeDocument(
     places,
     journal = {},
     ...requested
-  }: RawProperties & { places?: Record<string, ObservedPlacement>; journal?: JournalView },
+  }: RawProperties & { places?: Record<string, ObservedPlacement>; journal?: JournalPassedToCluster },
 ): Promise<dynamic.CheckResult> {
   const before = previousInputs(olds);
   const news = before
-    ? { ...requested, owner: originalOwner(before as ClusterDocument, requested as ClusterDocument) }
+    ? { ...requested, owner: originalOwner(before as ClusterPlanningInputs, requested as ClusterPlanningInputs) }
     : requested;
-  const log = (lines: string[]) => printPreviewLines(news as ClusterDocument, lines);
+  const log = (lines: string[]) => printPreviewLines(news as ClusterPlanningInputs, lines);
   for (const { property, reason } of preexistingValidationFailures(before, news))
-    log([`${argumentName(news, property)} ${reason} (accepted, because this cluster already uses the value)`]);
+    log([`${toUserArgumentName(news, property)} ${reason} (accepted, because this cluster already uses the value)`]);
 
   const rootPassword = news.rootPassword ?? before?.rootPassword ?? randomBytes(18).toString("base64url");
   const { revision, unfinished } = inputsFromJournal(before, journal);
   const desired = { ...news, rootPassword, ...toPlainJson({ revision, unfinished }) };
   const pending = pendingMoves(places);
-  const problems = await validateChange(before, desired);
+  const problems = await validateClusterChange(before, desired);
   problems.push(
     ...(before ? checkPlacementChange(before, news, pending) : checkUpdateOnlyArguments(news)),
     ...checkChangeIsJournaled(journal, news),
@@ -65,11 +70,15 @@ async function completeDocument(
   });
   // Do not create a CA for a change that is refused.
   if (before && problems.length > 0) return complete(before.authority, {});
-  const authority = await resolveAuthorities(before, news as ClusterDocument, journal);
+  const authority = await resolveAuthorities(before, news as ClusterPlanningInputs, journal);
   if (problems.length > 0) return complete(authority, {});
 
   const plan = titledPlan(before, desired);
-  log(Object.entries(pending).map(([name, move]) => `${name} still has to move (${move}): ${moveOneAtATimeAdvice}`));
+  log(
+    Object.entries(pending).map(
+      ([name, move]) => `${name} still has to move (${move}): ${replaceOneMemberPerRunAdvice}`,
+    ),
+  );
   if (!before) log([...unknownSettingWarnings(news), ...Object.values(plan).flat()]);
   return complete(authority, plan);
 }
@@ -79,7 +88,7 @@ async function completeDocument(
  * new CA and password for members that are still running. It would also not know which members must leave the cluster
  * before their servers are deleted.
  */
-function refuseReplacement({ owner }: ClusterDocument): dynamic.CheckResult {
+function refuseReplacement({ owner }: ClusterPlanningInputs): dynamic.CheckResult {
   const reason =
     `cannot replace the Cluster resource ${owner.cluster}, because it holds the credentials of the running database. ` +
     "Run `pulumi up` without --replace, after `pulumi state untaint` if the resource is tainted. " +
@@ -93,14 +102,16 @@ const previousInputs = (olds: RawProperties | undefined): RawProperties | undefi
 
 /** Returns each member's pending change of zone or volume type, as far as it is known. */
 const pendingMoves = (places: Record<string, ObservedPlacement> | undefined): Record<string, string> =>
-  places === undefined || isUnknown(places) ? {} : describePendingMoves(places);
+  places === undefined || isUnknown(places) ? {} : describeMisplacedMembers(places);
 
 /**
  * Returns the project, stack and cluster names that the cluster was created with. They stay the same if the project or
  * stack is renamed, because they are written on the members' data volumes to identify their owner.
  */
-const originalOwner = ({ owner: before }: ClusterDocument, { owner }: ClusterDocument): ClusterDocument["owner"] =>
-  before.cluster === owner.cluster ? before : owner;
+const originalOwner = (
+  { owner: before }: ClusterPlanningInputs,
+  { owner }: ClusterPlanningInputs,
+): ClusterPlanningInputs["owner"] => (before.cluster === owner.cluster ? before : owner);
 
 /**
  * Returns the CAs that `authorities` names. A CA that the cluster already has is kept. A new CA is taken from the
@@ -108,10 +119,10 @@ const originalOwner = ({ owner: before }: ClusterDocument, { owner }: ClusterDoc
  */
 async function resolveAuthorities(
   before: RawProperties | undefined,
-  { owner, authorities = defaultAuthorities }: ClusterDocument,
-  journal: JournalView,
-): Promise<Authority> {
-  const { authorities: previousNames = defaultAuthorities, authority } = (before ?? {}) as Partial<Inputs>;
+  { owner, authorities = defaultCaNames }: ClusterPlanningInputs,
+  journal: JournalPassedToCluster,
+): Promise<CertificateAuthority> {
+  const { authorities: previousNames = defaultCaNames, authority } = (before ?? {}) as Partial<Inputs>;
   const known = new Map(Object.entries(journal.authorities ?? {}));
   if (authority) listAuthorities(authority).forEach((ca, index) => known.set(previousNames[index]!, ca));
   return combineAuthorities(
@@ -125,13 +136,13 @@ async function resolveAuthorities(
  */
 function titledPlan(olds: RawProperties | undefined, news: RawProperties): Inputs["plan"] {
   if (hasUnknownMembers(news)) return {};
-  const desired = news as ClusterDocument;
-  if (!olds) return { [`create ${desired.members.length} members`]: describeSteps(creationSteps(desired)) };
+  const desired = news as ClusterPlanningInputs;
+  if (!olds) return { [`create ${desired.members.length} members`]: describeSteps(planClusterCreation(desired)) };
   const baseline = startingPoint(olds as Inputs, news);
   const keys = changedProperties(baseline, news);
   if (keys.length === 0) return olds.plan as Inputs["plan"];
-  const { lines } = planFromState({ ...baseline, known: baseline.members, seen: {}, unreached: [] }, desired);
-  return { [changeTitle(baseline, desired, keys)]: lines };
+  const { lines } = planFromStoredState({ ...baseline, known: baseline.members, seen: {}, unreached: [] }, desired);
+  return { [summarizeClusterChange(baseline, desired, keys)]: lines };
 }
 
 /**
@@ -140,5 +151,5 @@ function titledPlan(olds: RawProperties | undefined, news: RawProperties): Input
  */
 function startingPoint(olds: Inputs, news: RawProperties): Inputs {
   const interrupted = interruptedRuns(olds, news).at(-1);
-  return interrupted && changedProperties(olds, news).length === 0 ? withArguments(olds, interrupted) : olds;
+  return interrupted && changedProperties(olds, news).length === 0 ? withRecordedRunArguments(olds, interrupted) : olds;
 }

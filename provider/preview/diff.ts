@@ -1,7 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import type { dynamic } from "@pulumi/pulumi";
-import { changedProperties, hasUnknownMembers, type ClusterDocument, type RawProperties } from "../document/changes";
-import { argumentName, changedArgumentNames, printPreviewLines } from "./messages";
+import {
+  changedProperties,
+  hasUnknownMembers,
+  type ClusterPlanningInputs,
+  type RawProperties,
+} from "../document/changes";
+import { toUserArgumentName, changedArgumentNames, printPreviewLines } from "./messages";
 import { datastoreByName } from "../datastores";
 import { unknownSettingWarnings } from "./unknownSettings";
 import type { Refused } from "../errors";
@@ -28,7 +33,7 @@ const irrelevantToMembers = ["deletionProtection", "rollout", "resource"];
  * - After an interrupted run, it never can.
  * - After a failed run, a change of `access` or `cloud` needs a connection, because it may fix the failure.
  */
-export function needsNoMemberAccess(olds: Outputs, news: RawProperties, keys: string[]): boolean {
+export function canUpdateWithoutSsh(olds: Outputs, news: RawProperties, keys: string[]): boolean {
   if (news.maintenance === true) return true;
   if (interruptedRuns(olds, news).length > 0) return false;
   const allowed = olds.status === "failed" ? irrelevantToMembers : [...irrelevantToMembers, "access", "cloud"];
@@ -40,8 +45,8 @@ export function needsNoMemberAccess(olds: Outputs, news: RawProperties, keys: st
  * true until that call.
  */
 const refreshed = new Map<string, boolean>();
-export const recordRefresh = (cluster: string): void => void refreshed.set(cluster, true);
-export const wasRefreshed = (cluster: string): boolean => refreshed.has(cluster);
+export const markClusterRefreshed = (cluster: string): void => void refreshed.set(cluster, true);
+export const wasClusterRefreshed = (cluster: string): boolean => refreshed.has(cluster);
 
 /**
  * Implements Pulumi's `diff` for the Cluster resource, and prints the planned steps. Pulumi computes the detailed diff
@@ -52,17 +57,17 @@ export const wasRefreshed = (cluster: string): boolean => refreshed.has(cluster)
  * Immutable options are enforced here, because `check` cannot see whether the last run failed. Users must be able to
  * correct an option that made the creation fail.
  */
-export async function diff(id: string, olds: Outputs, news: RawProperties): Promise<dynamic.DiffResult> {
+export async function diffCluster(id: string, olds: Outputs, news: RawProperties): Promise<dynamic.DiffResult> {
   const isAfterRefresh = refreshed.get(id) === true;
   if (isAfterRefresh) refreshed.set(id, false);
   if (hasUnknownMembers(news)) return {};
   const cluster = olds.owner.cluster;
   const keys = changedProperties(olds, news);
   const forbidden = checkForbiddenChange(olds, news, keys);
-  if (forbidden) throwRefusal(forbidden);
-  const { lines, refused } = previewPlan(olds, news as ClusterDocument);
-  const skipsMembers = needsNoMemberAccess(olds, news, keys);
-  if (refused && !isAfterRefresh && !skipsMembers) throwRefusal(formatPlanRefusal(cluster, refused));
+  if (forbidden) throwWithoutStackTrace(forbidden);
+  const { lines, refused } = previewPlan(olds, news as ClusterPlanningInputs);
+  const skipsMembers = canUpdateWithoutSsh(olds, news, keys);
+  if (refused && !isAfterRefresh && !skipsMembers) throwWithoutStackTrace(formatPlanRefusal(cluster, refused));
   const steps = skipsMembers && !refused ? lines.map((line) => `deferred to the next run: ${line}`) : lines;
   printPreviewLines(olds, [
     ...lastRunNotices(olds, news),
@@ -79,7 +84,7 @@ export async function diff(id: string, olds: Outputs, news: RawProperties): Prom
  * Returns whether a cluster needs an update even if no input changed, because it is `failed` or `unreachable`. A
  * stopped cluster may be unreachable, because its servers may be powered off.
  */
-export const needsRun = ({ status, state }: Outputs): boolean =>
+export const statusRequiresUpdate = ({ status, state }: Outputs): boolean =>
   status === "failed" || (status === "unreachable" && state !== "stopped");
 
 /** Forces or suppresses an update where Pulumi's comparison of the inputs would be wrong. Otherwise returns `{}`. */
@@ -89,7 +94,7 @@ function diffOverride(
   { keys, lines }: { keys: string[]; lines: string[] },
 ): dynamic.DiffResult {
   // A refresh clears the engine's record of a failed run, and the engine does not know that a member was found down.
-  const hasWork = needsRun(olds) || (lines.length > 0 && keys.length === 0);
+  const hasWork = statusRequiresUpdate(olds) || (lines.length > 0 && keys.length === 0);
   if (hasWork) return { changes: true };
   // A changed OpenStack login does not affect the cluster, but the engine compares all inputs and would update it.
   return keys.length === 0 && !isDeepStrictEqual(olds.login, news.login) ? { changes: false } : {};
@@ -138,12 +143,12 @@ function checkImmutableOptions(olds: Outputs, news: RawProperties): string | und
     ? undefined
     : checkChange?.(
         optionsWithDefaults(schema, olds.options),
-        optionsWithDefaults(schema, (news as ClusterDocument).options),
+        optionsWithDefaults(schema, (news as ClusterPlanningInputs).options),
       );
   if (cause !== undefined) return `${cluster}: ${cause}`;
   const changed = differingKeys(olds.options, news.options).filter((key) => immutable.includes(key));
   if (changed.length === 0) return undefined;
-  const argumentList = changed.map((key) => argumentName(olds, `options.${key}`)).join(", ");
+  const argumentList = changed.map((key) => toUserArgumentName(olds, `options.${key}`)).join(", ");
   return `${cluster}: cannot change ${argumentList} on an existing cluster. Revert the change`;
 }
 
@@ -186,11 +191,11 @@ function unknownArguments(olds: Outputs, news: RawProperties): string[] {
     publicKey: "access.privateKey",
   };
   return [...parts("options"), ...parts("servers").map((part) => names[part] ?? part)].map((part) =>
-    argumentName(olds, part),
+    toUserArgumentName(olds, part),
   );
 }
 
 /** Throws an error without a stack trace, because Pulumi would print the trace next to the user's message. */
-export function throwRefusal(message: string): never {
+export function throwWithoutStackTrace(message: string): never {
   throw Object.assign(new Error(message), { stack: "" });
 }

@@ -1,7 +1,7 @@
 import type { Outputs } from "../document/inputs";
 import { storedStatusesOf } from "../member/model";
 import { takesMemberOutOfService } from "../planning/rollout";
-import { planFromState } from "./storedPlan";
+import { planFromStoredState } from "./storedPlan";
 
 /** Returns a cluster's `status` output after `pulumi refresh`. Only `pulumi up` can clear the status `failed`. */
 export function statusAfterRefresh(state: Outputs): Outputs["status"] {
@@ -13,7 +13,7 @@ export function statusAfterRefresh(state: Outputs): Outputs["status"] {
 function needsAttention(state: Outputs): boolean {
   const expected = state.state === "stopped" ? "down" : "up";
   if (Object.values(storedStatusesOf(state)).some(({ is }) => is !== expected)) return true;
-  const { steps, refused } = planFromState(state, state);
+  const { steps, refused } = planFromStoredState(state, state);
   // After a canary, the other members wait for their change by design.
   const isRollout =
     state.rollout?.canary === true && steps.some((step) => step.do === "configure" || takesMemberOutOfService(step));

@@ -2,18 +2,18 @@ import { isDeepStrictEqual } from "node:util";
 import type { dynamic } from "@pulumi/pulumi";
 import type { RawProperties } from "../document/changes";
 import type { Inputs, Outputs } from "../document/inputs";
-import { entriesAfter, entriesOf, runArgumentsOf, type Journal } from "../document/journal";
+import { entriesAfterRevision, allJournalEntries, pickJournaledArguments, type Journal } from "../document/journal";
 import { hasUnknown, markValuesAsSecret } from "../document/unknowns";
-import type { Before } from "../index";
-import { defaultAuthorities } from "../security/authorities";
+import type { PreviousStackState } from "../index";
+import { defaultCaNames } from "../security/authorities";
 import { newAuthority } from "../security/certificates";
-import { needsRun } from "./diff";
+import { statusRequiresUpdate } from "./diff";
 import { previewPlan } from "./previewPlan";
 
 interface JournalInputs {
   cluster: string;
   document: RawProperties;
-  before: Before;
+  before: PreviousStackState;
 }
 
 /**
@@ -23,7 +23,7 @@ interface JournalInputs {
  * Every change of arguments raises the journal's revision, including a revert. This relies only on the journal's own
  * previous inputs. The stack's previous state (`before`) is missing in some previews, and no entry is dropped then.
  */
-export async function check(
+export async function checkJournalInputs(
   olds: Partial<Journal> | undefined,
   { cluster, document, before }: JournalInputs,
 ): Promise<dynamic.CheckResult> {
@@ -43,11 +43,11 @@ export async function check(
 async function newAuthorities(
   stored: Journal | undefined,
   document: RawProperties,
-  before: Before,
+  before: PreviousStackState,
 ): Promise<Journal["authorities"]> {
-  const { owner, authorities: desired = defaultAuthorities } = document as Inputs;
+  const { owner, authorities: desired = defaultCaNames } = document as Inputs;
   const saved = new Map(Object.entries(stored?.authorities ?? {}));
-  const existing = before.cluster ? ((before.cluster as Outputs).authorities ?? defaultAuthorities) : [];
+  const existing = before.cluster ? ((before.cluster as Outputs).authorities ?? defaultCaNames) : [];
   const names = desired.filter((name) => saved.has(name) || !existing.includes(name));
   const entries = names.map(
     async (name) => [name, saved.get(name) ?? (await newAuthority(owner.cluster, name))] as const,
@@ -55,14 +55,14 @@ async function newAuthorities(
   return Object.fromEntries(await Promise.all(entries));
 }
 
-function nextJournal(stored: Journal | undefined, document: RawProperties, before: Before): Journal {
-  const current = runArgumentsOf(document);
+function nextJournal(stored: Journal | undefined, document: RawProperties, before: PreviousStackState): Journal {
+  const current = pickJournaledArguments(document);
   if (stored && isDeepStrictEqual(stored.current, current) && !hasWorkLeft(stored, before)) return stored;
   const returned = (before.cluster as Outputs | undefined)?.revision;
   return {
     revision: Math.max(stored?.revision ?? 0, returned ?? 0) + 1,
     current,
-    earlier: stored ? entriesAfter(returned, entriesOf(stored)) : [],
+    earlier: stored ? entriesAfterRevision(returned, allJournalEntries(stored)) : [],
   };
 }
 
@@ -70,27 +70,27 @@ function nextJournal(stored: Journal | undefined, document: RawProperties, befor
  * Returns whether the cluster will be updated although its arguments are unchanged. Such an update needs a journal
  * entry too, because it can also be interrupted.
  */
-function hasWorkLeft({ revision, current }: Journal, before: Before): boolean {
+function hasWorkLeft({ revision, current }: Journal, before: PreviousStackState): boolean {
   if (before.journal === undefined || current.maintenance === true) return false;
   const cluster = before.cluster as Outputs | undefined;
   if (cluster?.revision !== revision) return true;
   const { lines, refused } = previewPlan(cluster, cluster);
-  return !refused && (needsRun(cluster) || lines.length > 0);
+  return !refused && (statusRequiresUpdate(cluster) || lines.length > 0);
 }
 
-export const create = async (inputs: { cluster: string }): Promise<dynamic.CreateResult> => ({
+export const createJournalResource = async (inputs: { cluster: string }): Promise<dynamic.CreateResult> => ({
   id: inputs.cluster,
   outs: inputs,
 });
 
-export const update = async (
+export const updateJournalResource = async (
   _id: string,
   _olds: RawProperties,
   inputs: RawProperties,
 ): Promise<dynamic.UpdateResult> => ({ outs: inputs });
 
 /** The data of the Journal resource, which records interrupted runs, as passed to the Cluster resource. */
-export interface JournalView extends Partial<Journal> {
+export interface JournalPassedToCluster extends Partial<Journal> {
   /** The journal revision of the last run whose result is stored in the cluster's state. */
   returned?: number;
   /** Whether the stack's last state is known to contain the cluster. */
@@ -103,11 +103,11 @@ export interface JournalView extends Partial<Journal> {
  */
 export function inputsFromJournal(
   olds: Partial<Inputs> | undefined,
-  { revision, earlier = [], returned }: JournalView,
+  { revision, earlier = [], returned }: JournalPassedToCluster,
 ): Pick<Inputs, "revision" | "unfinished"> {
   if (typeof revision !== "number") return {};
   const unfinished =
-    olds?.revision === revision ? (olds.unfinished ?? []) : entriesAfter(olds?.revision ?? returned, earlier);
+    olds?.revision === revision ? (olds.unfinished ?? []) : entriesAfterRevision(olds?.revision ?? returned, earlier);
   return { revision, ...(unfinished.length > 0 && { unfinished }) };
 }
 
@@ -115,8 +115,11 @@ export function inputsFromJournal(
  * Refuses to change a cluster if `--target` or `--exclude` skipped its Journal resource. Without that record, the next
  * run could not tell that this one was interrupted.
  */
-export function checkChangeIsJournaled({ current }: JournalView, document: RawProperties): dynamic.CheckFailure[] {
-  const desired = runArgumentsOf(document);
+export function checkChangeIsJournaled(
+  { current }: JournalPassedToCluster,
+  document: RawProperties,
+): dynamic.CheckFailure[] {
+  const desired = pickJournaledArguments(document);
   if (current === undefined || hasUnknown([current, desired]) || isDeepStrictEqual(current, desired)) return [];
   const { cluster } = (document as Inputs).owner;
   const reason =

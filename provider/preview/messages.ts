@@ -1,5 +1,5 @@
 import type { dynamic } from "@pulumi/pulumi";
-import type { ClusterDocument, RawProperties } from "../document/changes";
+import type { ClusterPlanningInputs, RawProperties } from "../document/changes";
 import { differingKeys, isUnknown } from "../document/unknowns";
 import { datastoreByName } from "../datastores";
 
@@ -7,7 +7,7 @@ import { datastoreByName } from "../datastores";
  * Translates an input property of the Cluster resource to the argument name that the user wrote. For example,
  * `options.version` becomes `version`, and `rootPassword` becomes the datastore's own password argument.
  */
-export function argumentName({ datastore }: RawProperties, property: string): string {
+export function toUserArgumentName({ datastore }: RawProperties, property: string): string {
   if (property === "rootPassword") return datastoreByName(datastore as string).options.passwordArgument;
   if (property === "options.racks") return "availabilityZones";
   return property === "resource" ? "name" : property.replace(/^options\./, "");
@@ -18,21 +18,24 @@ export function argumentName({ datastore }: RawProperties, property: string): st
  * is replaced by the names of the individual options that changed.
  */
 export const changedArgumentNames = (
-  olds: Pick<ClusterDocument, "options">,
+  olds: Pick<ClusterPlanningInputs, "options">,
   news: RawProperties,
   keys: string[],
 ): string[] =>
   keys.flatMap((key) =>
     key === "options" && !isUnknown(news.options)
       ? differingKeys(olds.options, news.options)
-      : [argumentName(news, key)],
+      : [toUserArgumentName(news, key)],
   );
 
 /** Returns the failures with each input property replaced by the user's argument name. */
-export const withArgumentNames = (document: RawProperties, failures: dynamic.CheckFailure[]): dynamic.CheckFailure[] =>
-  failures.map((each) => ({ ...each, property: argumentName(document, each.property) }));
+export const failuresWithArgumentNames = (
+  document: RawProperties,
+  failures: dynamic.CheckFailure[],
+): dynamic.CheckFailure[] =>
+  failures.map((each) => ({ ...each, property: toUserArgumentName(document, each.property) }));
 
 /** Prints preview lines, each prefixed with the cluster's name. */
-export const printPreviewLines = ({ owner }: Pick<ClusterDocument, "owner">, lines: string[]): void => {
+export const printPreviewLines = ({ owner }: Pick<ClusterPlanningInputs, "owner">, lines: string[]): void => {
   for (const line of lines) console.log(`[${owner.cluster}] ${line}`);
 };

@@ -1,14 +1,19 @@
-import type { ClusterDocument } from "../document/changes";
-import { interruptedRuns, possibleMembers, withArguments, type RunArguments } from "../document/journal";
+import type { ClusterPlanningInputs } from "../document/changes";
+import {
+  interruptedRuns,
+  membersPossiblyInCluster,
+  withRecordedRunArguments,
+  type RunArguments,
+} from "../document/journal";
 import { storedStatusesOf } from "../member/model";
-import { namesWhere } from "../member/status";
-import { membersWithNewServer, planFromState, type PreviewPlan, type StoredCluster } from "./storedPlan";
+import { memberNamesWhere } from "../member/status";
+import { membersWithNewServer, planFromStoredState, type PreviewPlan, type StoredCluster } from "./storedPlan";
 
 /** Predicts the steps of a run without connecting to any member. */
-export function previewPlan(olds: StoredCluster, news: ClusterDocument): PreviewPlan {
+export function previewPlan(olds: StoredCluster, news: ClusterPlanningInputs): PreviewPlan {
   const runs = interruptedRuns(olds, news);
   if (runs.length > 0) return estimateAfterInterruption(runs, olds, news);
-  const stored = planFromState(olds, news);
+  const stored = planFromStoredState(olds, news);
   return (stored.refused && planAssumingRecovery(olds, news)) ?? stored;
 }
 
@@ -19,9 +24,9 @@ export function previewPlan(olds: StoredCluster, news: ClusterDocument): Preview
  * Returns undefined if no member was unresponsive. Also returns undefined if `replace` would make Pulumi delete a
  * server before that check.
  */
-function planAssumingRecovery(olds: StoredCluster, news: ClusterDocument): PreviewPlan | undefined {
+function planAssumingRecovery(olds: StoredCluster, news: ClusterPlanningInputs): PreviewPlan | undefined {
   const statuses = Object.entries(storedStatusesOf(olds));
-  const silent = namesWhere(statuses, ({ is }) => is === "silent");
+  const silent = memberNamesWhere(statuses, ({ is }) => is === "silent");
   if (silent.length === 0 || replacesServer(olds, news)) return undefined;
   // A starting member counts as healthy if another member is up. A member without a status counts as healthy too.
   const isAnyUp = statuses.some(([, { is }]) => is === "up");
@@ -29,13 +34,13 @@ function planAssumingRecovery(olds: StoredCluster, news: ClusterDocument): Previ
     if (!silent.includes(name)) return [[name, status]];
     return isAnyUp ? [[name, { ...status, is: "starting" }]] : [];
   });
-  const plan = planFromState({ ...olds, seen: Object.fromEntries(assumed) as StoredCluster["seen"] }, news);
+  const plan = planFromStoredState({ ...olds, seen: Object.fromEntries(assumed) as StoredCluster["seen"] }, news);
   const warning = `warning: ${silent.join(", ")} did not respond when last observed; the run checks again and is refused if there is still no response`;
   return plan.refused ? plan : { ...plan, lines: [warning, ...plan.lines] };
 }
 
 /** Returns whether `replace` makes Pulumi delete a server before the cluster is updated. */
-const replacesServer = ({ known }: StoredCluster, news: ClusterDocument): boolean =>
+const replacesServer = ({ known }: StoredCluster, news: ClusterPlanningInputs): boolean =>
   membersWithNewServer(known, news).some((name) => news.replace?.includes(name));
 
 /**
@@ -46,12 +51,16 @@ const replacesServer = ({ known }: StoredCluster, news: ClusterDocument): boolea
  * Both plans are guesses, so a refusal does not fail the preview. The update decides after observing the members. The
  * exception is a change that uses `replace`, because Pulumi deletes that server before the update begins.
  */
-function estimateAfterInterruption(runs: RunArguments[], olds: StoredCluster, news: ClusterDocument): PreviewPlan {
-  const fromState = planFromState(olds, news);
+function estimateAfterInterruption(
+  runs: RunArguments[],
+  olds: StoredCluster,
+  news: ClusterPlanningInputs,
+): PreviewPlan {
+  const fromState = planFromStoredState(olds, news);
   if (fromState.refused && replacesServer(olds, news)) return fromState;
-  const goal = withArguments(olds, runs.at(-1)!);
-  const known = possibleMembers(goal.members, runs, news.members);
-  const fromGoal = planFromState({ ...goal, known, seen: {}, unreached: [], flavors: {}, images: {} }, news);
+  const goal = withRecordedRunArguments(olds, runs.at(-1)!);
+  const known = membersPossiblyInCluster(goal.members, runs, news.members);
+  const fromGoal = planFromStoredState({ ...goal, known, seen: {}, unreached: [], flavors: {}, images: {} }, news);
   const shown = [fromGoal, fromState].find(({ lines, refused }) => !refused && lines.length > 0);
   const warnings = fromState.refused ? [`warning: the run may be ${fromState.refused.message}`] : [];
   return { steps: [...fromState.steps, ...fromGoal.steps], lines: [...warnings, ...(shown?.lines ?? [])] };

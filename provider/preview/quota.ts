@@ -1,7 +1,7 @@
-import { flavorOf } from "../document/servers";
-import { volumeGrowthOf, volumeOf } from "../document/volumes";
-import type { Facts } from "../index";
-import { uniqueMatch, type ClusterRequest, type CheckFailures } from "./asked";
+import { requestedFlavorOf } from "../document/servers";
+import { volumeGrowthOf, requestedVolumeOf } from "../document/volumes";
+import type { CloudFacts } from "../index";
+import { resourceIfUniqueMatch, type ClusterRequest, type CheckFailures } from "./clusterRequest";
 
 const groupsOf = ({ cluster = "", members = [], groups }: Partial<ClusterRequest>): Record<string, string[]> =>
   groups ?? { [cluster]: members };
@@ -10,7 +10,7 @@ const groupsOf = ({ cluster = "", members = [], groups }: Partial<ClusterRequest
 export function checkQuotas(
   request: ClusterRequest,
   added: string[],
-  facts: Facts,
+  facts: CloudFacts,
   olds: Partial<ClusterRequest> | undefined,
 ): CheckFailures {
   const property = request.groups ? "shards" : "members";
@@ -44,7 +44,7 @@ export function checkQuotas(
 function requiredQuotas(
   request: ClusterRequest,
   added: string[],
-  { flavors }: Facts,
+  { flavors }: CloudFacts,
   olds: Partial<ClusterRequest> | undefined,
 ): Record<string, number> {
   const { servers, members } = request;
@@ -52,8 +52,8 @@ function requiredQuotas(
   const sumOverAdded = (needOf: (member: string) => number) =>
     added.map(needOf).reduce((total, amount) => total + amount, 0);
   const flavor = (key: "ram" | "vcpus") =>
-    sumOverAdded((member) => uniqueMatch(flavors[flavorOf(servers, member)!])?.[key] ?? 0);
-  const sizeOf = (member: string) => volumeOf(servers, member).size ?? 0;
+    sumOverAdded((member) => resourceIfUniqueMatch(flavors[requestedFlavorOf(servers, member)!])?.[key] ?? 0);
+  const sizeOf = (member: string) => requestedVolumeOf(servers, member).size ?? 0;
   const volumeGrowth = members
     .filter((member) => !added.includes(member))
     .reduce((total, member) => total + Math.max(0, volumeGrowthOf(olds?.servers ?? {}, servers, member)), 0);

@@ -1,26 +1,31 @@
 import { isDeepStrictEqual } from "node:util";
 import type { dynamic } from "@pulumi/pulumi";
 import { resolveCredentials } from "../cloud/credentials";
-import { missingCredentialsRemedy } from "../cloud/serverUpdater";
-import type { ProviderSettings } from "../cloud/settings";
+import { missingCredentialsAdvice } from "../cloud/serverUpdater";
+import type { OpenStackProviderSettings } from "../cloud/settings";
 import { datastoreByName } from "../datastores";
-import { isPropertyUnchanged, hasUnknownMembers, type ClusterDocument, type RawProperties } from "../document/changes";
+import {
+  isPropertyUnchanged,
+  hasUnknownMembers,
+  type ClusterPlanningInputs,
+  type RawProperties,
+} from "../document/changes";
 import { validationFailuresOf, inputsSchema } from "../document/inputs";
-import { changedPlacementArguments, moveOneAtATimeAdvice } from "../document/placement";
+import { changedPlacementArguments, replaceOneMemberPerRunAdvice } from "../document/placement";
 import { unsupportedServerChanges, membersToRebuild, membersToResize } from "../document/servers";
 import { hasUnknown } from "../document/unknowns";
 import { errorMessage } from "../errors";
 import { memberNamesOf } from "../planning/spec";
-import { defaultAuthorities, checkAuthorityChange } from "../security/authorities";
+import { defaultCaNames, checkCaListChange } from "../security/authorities";
 import { isSshKeyChanging } from "../security/sshKeys";
 import { checkMisspeltSettings } from "./unknownSettings";
-import { argumentName, withArgumentNames } from "./messages";
+import { toUserArgumentName, failuresWithArgumentNames } from "./messages";
 
 type Failures = dynamic.CheckFailure[];
 
 /** Validates the inputs of a new cluster: their schemas, the names of database settings, and the passwords. */
 export const validateNewCluster = (document: RawProperties): Failures =>
-  withArgumentNames(document, [
+  failuresWithArgumentNames(document, [
     ...schemaFailures(document),
     ...checkMisspeltSettings(document),
     ...checkRepeatedPasswords(document),
@@ -30,15 +35,15 @@ export const validateNewCluster = (document: RawProperties): Failures =>
  * Validates a cluster's inputs, and checks that the change from the previous inputs is supported. The current state of
  * the members is not considered.
  */
-export async function validateChange(before: RawProperties | undefined, news: RawProperties): Promise<Failures> {
+export async function validateClusterChange(before: RawProperties | undefined, news: RawProperties): Promise<Failures> {
   const problems = [
     ...schemaFailures(news).filter((each) => !isPreexisting(before, news, each)),
     ...checkMisspeltSettings(news, before),
     ...checkRepeatedPasswords(news),
-    ...checkMaxUnavailable(news as ClusterDocument),
+    ...checkMaxUnavailable(news as ClusterPlanningInputs),
   ];
   if (before) problems.push(...(await checkUnsupportedChanges(before, news)));
-  return withArgumentNames(news, problems);
+  return failuresWithArgumentNames(news, problems);
 }
 
 /**
@@ -81,7 +86,7 @@ function checkRepeatedPasswords(document: RawProperties): Failures {
     [rootPassword, ...formerPasswords.slice(0, index)].includes(each),
   );
   if (!isRepeated) return [];
-  const passwordArgument = argumentName(document, "rootPassword");
+  const passwordArgument = toUserArgumentName(document, "rootPassword");
   return [
     {
       property: "formerPasswords",
@@ -91,7 +96,7 @@ function checkRepeatedPasswords(document: RawProperties): Failures {
 }
 
 /** Rejects a `maxUnavailable` so high that one more failure would make the cluster lose its quorum. */
-function checkMaxUnavailable(news: ClusterDocument): Failures {
+function checkMaxUnavailable(news: ClusterPlanningInputs): Failures {
   const { maxUnavailable = 1 } = news.rollout ?? {};
   if (maxUnavailable === 1 || hasUnknownMembers(news as unknown as RawProperties)) return [];
   const { most, because } = datastoreByName(news.datastore).disruption.maxUnavailable(memberNamesOf(news));
@@ -106,13 +111,13 @@ function checkMaxUnavailable(news: ClusterDocument): Failures {
 
 /** Returns a failure for each changed argument that an existing cluster cannot apply, so that none is ignored. */
 async function checkUnsupportedChanges(olds: RawProperties, news: RawProperties): Promise<Failures> {
-  const [previous, desired] = [olds, news] as unknown as [ClusterDocument, ClusterDocument];
+  const [previous, desired] = [olds, news] as unknown as [ClusterPlanningInputs, ClusterPlanningInputs];
   const staying = memberNamesOf(previous).filter(
     (name) => hasUnknownMembers(news) || memberNamesOf(desired).includes(name),
   );
-  const authoritiesError = checkAuthorityChange(
-    previous.authorities ?? defaultAuthorities,
-    desired.authorities ?? defaultAuthorities,
+  const authoritiesError = checkCaListChange(
+    previous.authorities ?? defaultCaNames,
+    desired.authorities ?? defaultCaNames,
   );
   const problems: Failures = [];
   if (authoritiesError !== undefined) problems.push({ property: "authorities", reason: authoritiesError });
@@ -123,7 +128,12 @@ async function checkUnsupportedChanges(olds: RawProperties, news: RawProperties)
   ))
     problems.push({ property, reason: `changing ${property} on an existing cluster ${why}. Revert the change` });
   problems.push(
-    ...(await checkNovaAccess(previous.servers as RawProperties, desired.servers as RawProperties, staying, news)),
+    ...(await checkNovaCredentialsForChange(
+      previous.servers as RawProperties,
+      desired.servers as RawProperties,
+      staying,
+      news,
+    )),
   );
   if (!isDeepStrictEqual(olds.owner, news.owner) && !hasUnknown(news.owner)) {
     const remedy = `Give the resource \`aliases: [{ name: "${previous.owner.cluster}" }]\``;
@@ -145,7 +155,7 @@ export function checkPlacementChange(
   pending: Record<string, string>,
 ): Failures {
   if (hasUnknownMembers(news)) return [];
-  const [previous, desired] = [olds, news] as unknown as [ClusterDocument, ClusterDocument];
+  const [previous, desired] = [olds, news] as unknown as [ClusterPlanningInputs, ClusterPlanningInputs];
   const staying = memberNamesOf(desired).filter((name) => memberNamesOf(previous).includes(name));
   const [property] = changedPlacementArguments(previous.servers, desired.servers, staying);
   const replacesOne = desired.replace?.some((name) => !previous.replace?.includes(name));
@@ -155,12 +165,12 @@ export function checkPlacementChange(
     .join(", ");
   const reason =
     `cannot move members automatically, because they must be replaced one at a time: ${list}. ` +
-    `Keep this change and ${moveOneAtATimeAdvice}, or revert the change`;
-  return withArgumentNames(news, [{ property, reason }]);
+    `Keep this change and ${replaceOneMemberPerRunAdvice}, or revert the change`;
+  return failuresWithArgumentNames(news, [{ property, reason }]);
 }
 
 /** Rejects a change of flavor, image or SSH key if there are no credentials for Nova. It does not contact Nova. */
-export async function checkNovaAccess(
+export async function checkNovaCredentialsForChange(
   previous: RawProperties,
   desired: RawProperties,
   staying: string[],
@@ -178,9 +188,9 @@ export async function checkNovaAccess(
       reason: `cannot be changed for ${members.join(", ")} without access to Nova: ${why}. Otherwise, revert the change`,
     }));
   try {
-    return (await resolveCredentials(cloud as string | undefined, login as ProviderSettings | undefined))
+    return (await resolveCredentials(cloud as string | undefined, login as OpenStackProviderSettings | undefined))
       ? []
-      : failuresFor(missingCredentialsRemedy);
+      : failuresFor(missingCredentialsAdvice);
   } catch (error) {
     return failuresFor(errorMessage(error));
   }

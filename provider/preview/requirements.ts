@@ -2,26 +2,26 @@ import type { dynamic } from "@pulumi/pulumi";
 import type { RawProperties } from "../document/changes";
 import type { Outputs } from "../document/inputs";
 import { unsupportedServerChanges, membersToRebuild, membersToResize } from "../document/servers";
-import { volumeArgument, volumeOf } from "../document/volumes";
+import { volumeArgumentName, requestedVolumeOf } from "../document/volumes";
 import { redactCheckFailure, hasUnknown } from "../document/unknowns";
-import type { Before, Facts } from "../index";
-import type { ClusterRequest, CheckFailures } from "./asked";
+import type { PreviousStackState, CloudFacts } from "../index";
+import type { ClusterRequest, CheckFailures } from "./clusterRequest";
 import {
-  cannotRenameMessage,
+  cannotRenameClusterMessage,
   checkAccidentalRecreation,
-  checkChangeEarly,
-  checkRemovalOfUnguardedMembers,
-} from "./before";
+  checkChangeBeforeProvisioning,
+  checkRemovalAfterInterruptedAdd,
+} from "./earlyChecks";
 import { minimumMemory } from "./memory";
 import { checkQuotas } from "./quota";
-import { checkNovaAccess, validateNewCluster } from "./refusals";
-import { checkCloudResources, type ResourceRequest } from "./supply";
+import { checkNovaCredentialsForChange, validateNewCluster } from "./refusals";
+import { checkCloudResources, type CloudResourceRequest } from "./cloudResources";
 
 interface RequirementsInputs extends ClusterRequest {
   document: RawProperties;
-  facts: Facts;
+  facts: CloudFacts;
   late?: unknown;
-  before?: Before;
+  before?: PreviousStackState;
 }
 
 /**
@@ -32,7 +32,7 @@ interface RequirementsInputs extends ClusterRequest {
  * What an earlier run accepted is not checked again. For example, a cluster keeps working after its image is deleted,
  * and servers that an interrupted run created need no further quota.
  */
-export async function check(
+export async function checkRequirementsInputs(
   olds: Partial<ClusterRequest> | undefined,
   news: RequirementsInputs,
 ): Promise<dynamic.CheckResult> {
@@ -41,7 +41,7 @@ export async function check(
     before &&
     (checkComponentRename(olds, request, before) ??
       checkAccidentalRecreation(before) ??
-      checkRemovalOfUnguardedMembers(before, olds ?? {}, request));
+      checkRemovalAfterInterruptedAdd(before, olds ?? {}, request));
   if (refusal !== undefined) return refusalResult(request, refusal);
   const failures = await validateRequest(olds, news, request);
   if (failures.length > 0) return { inputs: request, failures: failures.map(redactCheckFailure) };
@@ -61,11 +61,11 @@ const refusalResult = (request: ClusterRequest, reason: string): dynamic.CheckRe
 const checkComponentRename = (
   olds: Partial<ClusterRequest> | undefined,
   { cluster }: ClusterRequest,
-  before: Before,
+  before: PreviousStackState,
 ): string | undefined =>
   olds?.cluster === undefined || olds.cluster === cluster
     ? undefined
-    : cannotRenameMessage(before.resource, olds.cluster, cluster);
+    : cannotRenameClusterMessage(before.resource, olds.cluster, cluster);
 
 /**
  * Returns the error with which the Cluster resource would later refuse this change, if any. The check is skipped while
@@ -74,9 +74,9 @@ const checkComponentRename = (
 const checkChangeIfKnown = async (
   { document, late }: RequirementsInputs,
   request: ClusterRequest,
-  before: Before,
+  before: PreviousStackState,
 ): Promise<string | undefined> =>
-  hasUnknown([before, request, document, late]) ? undefined : checkChangeEarly(before, request, document);
+  hasUnknown([before, request, document, late]) ? undefined : checkChangeBeforeProvisioning(before, request, document);
 
 /**
  * Validates the requested servers and their change from the previous request. If the change is allowed, also checks
@@ -94,14 +94,15 @@ async function validateRequest(
     ...checkIgnoredChanges(olds, request, staying, lastRunSucceededWith(before, staying)),
     ...checkVolumeTypeChange(olds, request),
   ];
-  if (olds?.servers) changeFailures.push(...(await checkNovaAccess(olds.servers, request.servers, staying, document)));
+  if (olds?.servers)
+    changeFailures.push(...(await checkNovaCredentialsForChange(olds.servers, request.servers, staying, document)));
   const failures = isNew ? [...validateNewCluster(document), ...changeFailures] : [...changeFailures];
   if (changeFailures.length > 0 || hasUnknown([request, facts, late])) return failures;
 
   const added = request.members.filter((name) => !staying.includes(name));
   const getsNewServer = (name: string) =>
     added.includes(name) || (request.replace?.includes(name) && !olds?.replace?.includes(name));
-  const resources: ResourceRequest = {
+  const resources: CloudResourceRequest = {
     servers: request.servers,
     previousServers: olds?.servers,
     created: request.members.filter(getsNewServer),
@@ -120,11 +121,15 @@ const resizedOrRebuilt = (
   members: string[],
 ): string[] => [...membersToResize(was, desired, members), ...membersToRebuild(was, desired, members)];
 
-export const create = async (request: ClusterRequest): Promise<dynamic.CreateResult> => ({
+export const createRequirementsResource = async (request: ClusterRequest): Promise<dynamic.CreateResult> => ({
   id: request.cluster,
   outs: request,
 });
-export const update = async (_id: string, _olds: unknown, request: ClusterRequest): Promise<dynamic.UpdateResult> => ({
+export const updateRequirementsResource = async (
+  _id: string,
+  _olds: unknown,
+  request: ClusterRequest,
+): Promise<dynamic.UpdateResult> => ({
   outs: request,
 });
 
@@ -166,7 +171,7 @@ const recreateAdvice = (argument: string): string =>
  * Returns whether the last run succeeded and included all of these members. If so, error messages must not suggest
  * destroying resources.
  */
-const lastRunSucceededWith = (before: Before | undefined, members: string[]): boolean => {
+const lastRunSucceededWith = (before: PreviousStackState | undefined, members: string[]): boolean => {
   const { status, members: joined = [] } = (before?.cluster ?? {}) as Partial<Outputs>;
   return (
     status !== undefined && status !== "failed" && members.every((member) => joined.some(({ name }) => name === member))
@@ -184,12 +189,13 @@ function checkVolumeTypeChange(
   if (!olds?.servers || hasUnknown(servers)) return [];
   const was = olds.servers;
   const alreadyReplaced = replace.filter(
-    (name) => olds.replace?.includes(name) && volumeOf(was, name).type !== volumeOf(servers, name).type,
+    (name) =>
+      olds.replace?.includes(name) && requestedVolumeOf(was, name).type !== requestedVolumeOf(servers, name).type,
   );
   if (alreadyReplaced.length === 0) return [];
   return [
     {
-      property: volumeArgument(servers, alreadyReplaced[0]!, "type"),
+      property: volumeArgumentName(servers, alreadyReplaced[0]!, "type"),
       reason:
         `cannot be changed for ${alreadyReplaced.join(", ")}, because a new volume type needs a new server. ` +
         "A member that stays in `replace` from the last run is not replaced again. " +
@@ -231,7 +237,7 @@ function warnAboutLocality({ cluster, members, servers: { locality } }: ClusterR
  * Rejects a new cluster if its Nova key pair already exists. The key pair probably belongs to a cluster of the same
  * name that this stack does not manage. Server names cannot reveal such a collision, because Nova allows duplicates.
  */
-const checkNameCollision = ({ cluster }: ClusterRequest, { keyPair }: Facts): CheckFailures =>
+const checkNameCollision = ({ cluster }: ClusterRequest, { keyPair }: CloudFacts): CheckFailures =>
   keyPair === undefined
     ? []
     : [

@@ -1,14 +1,14 @@
-import { defaultAuthorities, restoreAuthorities } from "../security/authorities";
-import type { ClusterDocument } from "../document/changes";
-import { desiredState } from "../core/desired";
+import { defaultCaNames, restoreOmittedCaNames } from "../security/authorities";
+import type { ClusterPlanningInputs } from "../document/changes";
+import { buildDesiredState } from "../core/desired";
 import { planCluster } from "../core/plan";
-import { assumeStatuses, stoppedStatuses } from "../core/predict";
+import { predictMemberStatuses, predictStoppedStatuses } from "../core/predict";
 import { datastoreByName } from "../datastores";
 import { markPendingChanges } from "../core/pending";
 import { Refused } from "../errors";
 import { optionsWithDefaults, type Inputs, type Outputs } from "../document/inputs";
-import { describeAdmitStep, isSshKeyChanging, describeDismissStep } from "../security/sshKeys";
-import { findPendingServerChanges, recordedServerSpecs } from "../cloud/serverUpdater";
+import { describeAuthorizeKeyStep, isSshKeyChanging, describeRevokeKeyStep } from "../security/sshKeys";
+import { findPendingServerChanges, storedFlavorsAndImages } from "../cloud/serverUpdater";
 import type { Passwords } from "../security/passwords";
 import { describeSteps, type Step } from "../planning/step";
 import { areAllMembersUp, takesMemberOutOfService } from "../planning/rollout";
@@ -21,7 +21,7 @@ import { membersWithSwappedVolume } from "../document/volumes";
 /** Returns the members whose server ID has changed, or is unknown because the server is about to be replaced. */
 export const membersWithNewServer = (
   before: Inputs["members"],
-  { members }: Pick<ClusterDocument, "members">,
+  { members }: Pick<ClusterPlanningInputs, "members">,
 ): string[] =>
   members
     .filter(({ name, server }) => before.some((old) => old.name === name && old.server !== server))
@@ -46,7 +46,7 @@ export type StoredCluster = Pick<
 /** A change from the stored state to the desired inputs, with lists of the members before and after it. */
 interface Change {
   olds: StoredCluster;
-  news: ClusterDocument;
+  news: ClusterPlanningInputs;
   /** The members in the stored state. */
   was: string[];
   wanted: string[];
@@ -60,7 +60,7 @@ interface Change {
  * Plans a change from the member statuses stored in Pulumi's state. A server whose ID has changed or is unknown is
  * treated as new. Its member is assumed to keep its data if the volume ID is unchanged.
  */
-export function planFromState(olds: StoredCluster, news: ClusterDocument): PreviewPlan {
+export function planFromStoredState(olds: StoredCluster, news: ClusterPlanningInputs): PreviewPlan {
   const [was, wanted] = [memberNamesOf({ members: olds.known }), memberNamesOf(news)];
   const recreated = membersWithNewServer(olds.known, news);
   const replace = news.replace?.filter((name) => recreated.includes(name)) ?? [];
@@ -70,21 +70,21 @@ export function planFromState(olds: StoredCluster, news: ClusterDocument): Previ
   if (refused || !isSshKeyChanging(olds, news)) return { steps, lines, refused };
   return {
     steps,
-    lines: [describeAdmitStep([...new Set([...wanted, ...was])]), ...lines, describeDismissStep(wanted)],
+    lines: [describeAuthorizeKeyStep([...new Set([...wanted, ...was])]), ...lines, describeRevokeKeyStep(wanted)],
   };
 }
 
 /** Returns the steps that create a cluster on new servers. */
-export function creationSteps(document: ClusterDocument): Step[] {
+export function planClusterCreation(document: ClusterPlanningInputs): Step[] {
   const { members, authorities } = document;
   const datastore = datastoreByName(document.datastore);
-  const desired = desiredState({ members, authorities, options: knownOptions(document) });
+  const desired = buildDesiredState({ members, authorities, options: knownOptions(document) });
   const observed = Object.fromEntries(desired.members.map((name) => [name, datastore.model.newServer]));
   return planCluster(datastore, desired, observed).steps;
 }
 
 /** Returns a cluster's datastore options with defaults applied, or undefined if any option is still unknown. */
-const knownOptions = ({ datastore, options }: ClusterDocument): unknown =>
+const knownOptions = ({ datastore, options }: ClusterPlanningInputs): unknown =>
   hasUnknown(options) ? undefined : optionsWithDefaults(datastoreByName(datastore).options.schema, options);
 
 /**
@@ -136,10 +136,10 @@ function assumedStatuses({ olds, news, was, wanted }: Change, gone: string[]): R
   const present = was.filter((name) => !gone.includes(name));
   const leaving = present.filter((name) => !wanted.includes(name));
   const observed = storedStatusesOf(olds);
-  const stored = { ...(olds.state === "stopped" && stoppedStatuses(model, present)), ...observed };
-  const statuses = Object.entries(assumeStatuses(model, present, stored, leaving)).map(([name, status]) => [
+  const stored = { ...(olds.state === "stopped" && predictStoppedStatuses(model, present)), ...observed };
+  const statuses = Object.entries(predictMemberStatuses(model, present, stored, leaving)).map(([name, status]) => [
     name,
-    restoreAuthorities(status, observed[name], olds.authorities ?? defaultAuthorities),
+    restoreOmittedCaNames(status, observed[name], olds.authorities ?? defaultCaNames),
   ]);
   return Object.fromEntries(statuses) as Record<string, MemberStatus>;
 }
@@ -216,8 +216,8 @@ function statusesAfterVolumeLoss(
  */
 function planWithCanary({ olds, news, wanted, replace }: Change, observed: Record<string, MemberStatus>): PreviewPlan {
   const datastore = datastoreByName(news.datastore);
-  const pending = findPendingServerChanges(wanted, recordedServerSpecs(news.members, olds), news.servers);
-  const desired = desiredState({ ...news, options: knownOptions(news) }, { pending, replace });
+  const pending = findPendingServerChanges(wanted, storedFlavorsAndImages(news.members, olds), news.servers);
+  const desired = buildDesiredState({ ...news, options: knownOptions(news) }, { pending, replace });
   // A change that would be refused after its canary is refused before it.
   if (desired.canary) planCluster(datastore, { ...desired, canary: false }, observed);
   const { steps, deferred } = planCluster(datastore, desired, observed);

@@ -1,6 +1,6 @@
-import type { ClusterDocument } from "../document/changes";
+import type { ClusterPlanningInputs } from "../document/changes";
 import { changedPlacementArguments } from "../document/placement";
-import { flavorOf, imageOf, membersToRebuild, membersToResize } from "../document/servers";
+import { requestedFlavorOf, requestedImageOf, membersToRebuild, membersToResize } from "../document/servers";
 import { grownVolumeSize } from "../document/volumes";
 import { memberNamesOf } from "../planning/spec";
 import { isSshKeyChanging } from "../security/sshKeys";
@@ -8,14 +8,18 @@ import { membersWithNewServer } from "./storedPlan";
 import { changedArgumentNames } from "./messages";
 
 interface Change {
-  before: ClusterDocument;
-  after: ClusterDocument;
+  before: ClusterPlanningInputs;
+  after: ClusterPlanningInputs;
   /** The properties that differ. */
   keys: string[];
 }
 
 /** Returns the title that summarises a change in the preview, such as `members 3 to 5, flavor to m1.large`. */
-export function changeTitle(before: ClusterDocument, after: ClusterDocument, keys: string[]): string {
+export function summarizeClusterChange(
+  before: ClusterPlanningInputs,
+  after: ClusterPlanningInputs,
+  keys: string[],
+): string {
   const change = { before, after, keys };
   const clauses = [
     stateClause(change),
@@ -60,7 +64,7 @@ function replaceClause({ before, after }: Change) {
 
 const imageClause = (change: Change) =>
   membersToRebuild(change.before.servers, change.after.servers, stayingMembers(change)).length > 0 &&
-  `image to ${imageOf(change.after.servers)}`;
+  `image to ${requestedImageOf(change.after.servers)}`;
 
 /**
  * Returns one part of the change's title for each new flavor: `flavor to m1.large` if all members are resized to it,
@@ -70,10 +74,10 @@ function flavorClauses(change: Change): string[] {
   const { before, after } = change;
   const staying = stayingMembers(change);
   const resizedMembers = membersToResize(before.servers, after.servers, staying);
-  const flavors = [...new Set(resizedMembers.map((name) => flavorOf(after.servers, name)!))];
+  const flavors = [...new Set(resizedMembers.map((name) => requestedFlavorOf(after.servers, name)!))];
   if (flavors.length === 1 && resizedMembers.length === staying.length) return [`flavor to ${flavors[0]}`];
   return flavors.map((flavor) => {
-    const members = resizedMembers.filter((name) => flavorOf(after.servers, name) === flavor);
+    const members = resizedMembers.filter((name) => requestedFlavorOf(after.servers, name) === flavor);
     return `flavor of ${members.join(", ")} to ${flavor}`;
   });
 }

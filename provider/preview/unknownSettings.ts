@@ -1,6 +1,6 @@
 import type { dynamic } from "@pulumi/pulumi";
 import { datastoreByName } from "../datastores";
-import { softwareOf, type MemberVersions } from "../planning/versions";
+import { vendorAndVersionOf, type MemberVersions } from "../planning/versions";
 import type { UnknownSetting } from "../member/knownSettings";
 
 interface SettingsSource {
@@ -21,7 +21,7 @@ function findUnknownSettings(
   const existing = settingNames(before?.options);
   const settings = settingNames(options).filter((setting) => !existing.includes(setting));
   if (settings.length === 0) return [];
-  const { vendor, version = commonVersion(before?.seen) } = softwareOf(options);
+  const { vendor, version = commonVersion(before?.seen) } = vendorAndVersionOf(options);
   return datastoreByName(datastore as string).options.unknownSettings?.(settings, { vendor, version }) ?? [];
 }
 

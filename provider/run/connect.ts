@@ -1,13 +1,13 @@
 import { randomUUID } from "node:crypto";
-import { lazyCloudClient } from "../cloud/access";
-import type { Cloud } from "../cloud/nova";
-import { hostKeysAfterRebuild, type UpdateContext, type RecordedImages } from "../cloud/rebuilds";
+import { createLazyNovaClient } from "../cloud/access";
+import type { NovaClient } from "../cloud/nova";
+import { hostKeysAfterRebuild, type RebuildDetectionContext, type StoredServerImages } from "../cloud/rebuilds";
 import { listAuthorities } from "../security/bundle";
 import { datastoreByName } from "../datastores";
 import type { RunContext } from "../member/runContext";
 import { GuestConnections } from "../guest/guests";
 import { optionsWithDefaults, type Inputs, type Outputs } from "../document/inputs";
-import { volumeOf } from "../document/volumes";
+import { requestedVolumeOf } from "../document/volumes";
 import { validPasswordsOf } from "../security/passwords";
 import type { Member } from "../planning/spec";
 
@@ -30,9 +30,9 @@ export interface ConnectionOptions {
 /** Makes the SSH connections accept the new host key of a server that was rebuilt after `state` was stored. */
 export function acceptRebuiltHostKeys(
   guests: GuestConnections,
-  state: RecordedImages,
-  cloud: () => Promise<Cloud | undefined>,
-  change?: UpdateContext,
+  state: StoredServerImages,
+  cloud: () => Promise<NovaClient | undefined>,
+  change?: RebuildDetectionContext,
 ): void {
   guests.keysAfterRebuild = async (member) => hostKeysAfterRebuild(member, state, await cloud(), change);
 }
@@ -64,7 +64,7 @@ export function connectToCluster(
     ],
     log: (name, line) => log(`[${source.owner.cluster}/${name}] ${line}`),
   });
-  if ("known" in source) acceptRebuiltHostKeys(guests, source, lazyCloudClient(source));
+  if ("known" in source) acceptRebuiltHostKeys(guests, source, createLazyNovaClient(source));
   const options = optionsWithDefaults(datastoreByName(source.datastore).options.schema, source.options);
   const cluster: RunContext<unknown> & { run: string } = {
     run,
@@ -79,7 +79,7 @@ export function connectToCluster(
       rollout: source.rollout,
       state: source.state,
       volumeSizes: Object.fromEntries(
-        [...source.members, ...leaving].map(({ name }) => [name, volumeOf(source.servers, name).size]),
+        [...source.members, ...leaving].map(({ name }) => [name, requestedVolumeOf(source.servers, name).size]),
       ),
     },
     passwords: validPasswordsOf(source),

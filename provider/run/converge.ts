@@ -2,29 +2,36 @@ import { refuseIfPreviousServersExist } from "../cloud/previousServers";
 import { toStoredStatuses } from "../core/predict";
 import type { RawProperties } from "../document/changes";
 import type { Outputs } from "../document/inputs";
-import { imageOf } from "../document/servers";
+import { requestedImageOf } from "../document/servers";
 import type { Guest } from "../guest/guest";
 import { acquireLeases, type HeldLeases } from "../guest/lease";
 import type { ApprovedPlan } from "../planning/approval";
 import { memberNamesOf, type Member } from "../planning/spec";
 import { SshKeyRotation } from "./keyRotation";
-import { exitWhenEngineIsGone } from "./engine";
+import { exitWhenPulumiEngineDies } from "./engine";
 import { buildFailureError } from "./failure";
-import { buildOutputs } from "./outputs";
+import { buildClusterOutputs } from "./outputs";
 import { acceptRebuiltHostKeys } from "./connect";
-import { Reconnection } from "./reconnect";
-import { createRun, type Run } from "./run";
-import { logKeptVolumes } from "./volumes";
+import { SshReconnector } from "./reconnect";
+import { createClusterUpdateRun, type ClusterUpdateRun } from "./run";
+import { logVolumesOfRemovedMembers } from "./volumes";
 
 /**
  * Brings a cluster to its desired state. This implements both Pulumi's `create` and `update`. It always observes the
  * members first, because an interrupted `create` may have set some up without storing any state.
  */
-export async function converge(raw: RawProperties, approved: ApprovedPlan, olds?: Outputs): Promise<RawProperties> {
-  exitWhenEngineIsGone();
-  const run = createRun(raw, olds);
+export async function convergeCluster(
+  raw: RawProperties,
+  approved: ApprovedPlan,
+  olds?: Outputs,
+): Promise<RawProperties> {
+  exitWhenPulumiEngineDies();
+  const run = createClusterUpdateRun(raw, olds);
   if (olds && run.olds)
-    acceptRebuiltHostKeys(run.guests, run.olds, run.cloud, { stored: olds, wanted: imageOf(run.news.servers) });
+    acceptRebuiltHostKeys(run.guests, run.olds, run.cloud, {
+      stored: olds,
+      wanted: requestedImageOf(run.news.servers),
+    });
   await refuseIfPreviousServersExist({ members: run.news.members, known: olds?.known }, run.cloud);
   try {
     return await changeUnderLease(run, approved);
@@ -36,9 +43,9 @@ export async function converge(raw: RawProperties, approved: ApprovedPlan, olds?
 }
 
 /** Changes a cluster while holding its lease, an expiring lock that keeps other runs out. Returns the outputs. */
-async function changeUnderLease(run: Run, approved: ApprovedPlan): Promise<RawProperties> {
+async function changeUnderLease(run: ClusterUpdateRun, approved: ApprovedPlan): Promise<RawProperties> {
   const { news, leaving, guests, cluster } = run;
-  const reconnection = new Reconnection(guests, news.forget ?? [], (line) =>
+  const reconnection = new SshReconnector(guests, news.forget ?? [], (line) =>
     console.log(`[${news.owner.cluster}] ${line}`),
   );
   const allNames = memberNamesOf({ members: [...news.members, ...leaving] }).sort();
@@ -62,11 +69,14 @@ interface LeasedRun {
   /** The steps that the preview listed. */
   approved: ApprovedPlan;
   held: HeldLeases;
-  reconnection: Reconnection;
+  reconnection: SshReconnector;
 }
 
 /** Authorizes the new SSH key, runs all steps, and revokes the previous keys. Returns the cluster's outputs. */
-async function applyChanges(run: Run, { approved, held: heldLease, reconnection }: LeasedRun): Promise<RawProperties> {
+async function applyChanges(
+  run: ClusterUpdateRun,
+  { approved, held: heldLease, reconnection }: LeasedRun,
+): Promise<RawProperties> {
   const { news, datastore, leaving, former, guests, cluster, machines } = run;
   /**
    * Runs a Nova operation that reboots a member's server, then reconnects over SSH. The server must present its
@@ -91,6 +101,9 @@ async function applyChanges(run: Run, { approved, held: heldLease, reconnection 
   );
   const observed = await reconnection.reconcile(datastore, { ...cluster, ...serverOperations }, approved, heldLease);
   await reconnection.retry(() => keyRotation.revokePreviousKeys(news.members), heldLease);
-  logKeptVolumes(news.owner.cluster, leaving);
-  return buildOutputs(run, "ready", news.members, { seen: toStoredStatuses(datastore.model, observed), unreached: [] });
+  logVolumesOfRemovedMembers(news.owner.cluster, leaving);
+  return buildClusterOutputs(run, "ready", news.members, {
+    seen: toStoredStatuses(datastore.model, observed),
+    unreached: [],
+  });
 }

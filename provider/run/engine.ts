@@ -7,7 +7,7 @@ let watching = false;
  * Makes this process exit soon after the Pulumi engine that started it has died. After `kill -9` of the CLI, the
  * provider would otherwise keep working alongside the next run. Its locks on the members expire on their own.
  */
-export function exitWhenEngineIsGone(address: string | undefined = process.argv[2]): void {
+export function exitWhenPulumiEngineDies(address: string | undefined = process.argv[2]): void {
   if (watching) return;
   const match = /^(?:.*\/\/)?([\w.:[\]-]*):(\d+)$/.exec(address ?? "");
   if (!match) return;

@@ -8,24 +8,24 @@ import type { RunContext } from "../member/runContext";
 import { storedStatusesOf } from "../member/model";
 import type { MemberStatus } from "../member/status";
 import { memberNamesOf, type Member } from "../planning/spec";
-import { buildOutputs, mergeObservation } from "./outputs";
-import { observe } from "./reconcile";
-import type { Run } from "./run";
+import { buildClusterOutputs, mergeMemberStatuses } from "./outputs";
+import { observeAllMembers } from "./reconcile";
+import type { ClusterUpdateRun } from "./run";
 
 /**
  * Builds the error that reports a failed run to Pulumi, with the cluster's partial state. Because the error has an
  * `id`, Pulumi stores its `properties` and calls `update` at the next `pulumi up`. Pulumi prints only its `reasons`.
  */
-export async function buildFailureError(run: Run, error: unknown): Promise<Error> {
+export async function buildFailureError(run: ClusterUpdateRun, error: unknown): Promise<Error> {
   const { news, olds, datastore, leaving, cluster } = run;
   const reasons = error instanceof AggregateError ? error.errors.map(errorMessage) : [errorMessage(error)];
   const before = olds ? validStoredStatuses(run, olds) : {};
   const unchanged = olds && (await observeWithPreviousOptions(datastore, cluster, olds.options));
   const observed =
-    unchanged?.seen ?? (await observe(datastore, { ...cluster, ...(isRunCancelled() && { passive: true }) }));
+    unchanged?.seen ?? (await observeAllMembers(datastore, { ...cluster, ...(isRunCancelled() && { passive: true }) }));
   const known = [...news.members, ...leaving];
   const properties = {
-    ...(await buildOutputs(run, "failed", known, mergeObservation(datastore, before, observed))),
+    ...(await buildClusterOutputs(run, "failed", known, mergeMemberStatuses(datastore, before, observed))),
     ...(unchanged && { options: unchanged.options }),
     failure: reasons,
   };
@@ -37,7 +37,7 @@ export async function buildFailureError(run: Run, error: unknown): Promise<Error
 }
 
 /** Returns the stored member statuses that are still valid after a failed run. */
-function validStoredStatuses({ news, leaving }: Run, olds: Outputs): Record<string, MemberStatus> {
+function validStoredStatuses({ news, leaving }: ClusterUpdateRun, olds: Outputs): Record<string, MemberStatus> {
   const observed = storedStatusesOf(olds);
   // A stored status is invalid if it describes a different server with the same member name.
   const isSameServer = ({ name, server }: Member) =>
@@ -65,7 +65,11 @@ async function observeWithPreviousOptions(
 ): Promise<{ options: Inputs["options"]; seen: Record<string, MemberStatus> } | undefined> {
   const options = optionsWithDefaults(datastore.options.schema, previous);
   if (isDeepStrictEqual(options, cluster.spec.options)) return undefined;
-  const observed = await observe(datastore, { ...cluster, spec: { ...cluster.spec, options }, passive: true });
+  const observed = await observeAllMembers(datastore, {
+    ...cluster,
+    spec: { ...cluster.spec, options },
+    passive: true,
+  });
   const runsWithOptions = (status: MemberStatus) => status.is === "up" && status.configured && status.current;
   return Object.values(observed).every(runsWithOptions) ? { options: previous, seen: observed } : undefined;
 }

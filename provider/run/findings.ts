@@ -6,17 +6,17 @@ import {
   type Severity,
 } from "../member/preflight";
 
-export interface Finding extends Omit<PreflightProblem, "grave"> {
+export interface PreflightFinding extends Omit<PreflightProblem, "grave"> {
   severity: Severity;
 }
 
 /**
  * Runs the preflight checks and returns their findings, errors first. Identical findings on several hosts are merged.
  */
-export function collectFindings(machines: PreflightHost[]): Finding[] {
+export function collectPreflightFindings(machines: PreflightHost[]): PreflightFinding[] {
   // New hosts are compared with an existing member, if there is one.
   const reference = machines.find(({ newcomer }) => !newcomer) ?? machines[0];
-  const merged = new Map<string, { finding: Finding; names: string[] }>();
+  const merged = new Map<string, { finding: PreflightFinding; names: string[] }>();
   for (const check of [...newHostChecks, ...allHostChecks]) {
     for (const machine of machines.filter(({ newcomer }) => newcomer || allHostChecks.includes(check))) {
       const complaint = check(
@@ -26,7 +26,7 @@ export function collectFindings(machines: PreflightHost[]): Finding[] {
       );
       if (!complaint) continue;
       const { grave, ...rest } = complaint;
-      const finding: Finding = { severity: grave && canBlockRun(machine) ? "error" : "warning", ...rest };
+      const finding: PreflightFinding = { severity: grave && canBlockRun(machine) ? "error" : "warning", ...rest };
       const key = JSON.stringify(finding);
       merged.set(key, { finding, names: [...(merged.get(key)?.names ?? []), machine.name] });
     }

@@ -1,10 +1,10 @@
 import { Refused, errorMessage } from "../errors";
 import type { GuestConnections } from "../guest/guests";
-import { authorizeKey, revokeKeys } from "../guest/keys";
+import { authorizeSshKey, revokePreviousSshKeys } from "../guest/keys";
 import type { HeldLeases } from "../guest/lease";
 import { toPublicKey } from "../guest/ssh";
 import type { Inputs } from "../document/inputs";
-import { describeAdmitStep, describeDismissStep, isSameKey } from "../security/sshKeys";
+import { describeAuthorizeKeyStep, describeRevokeKeyStep, isSamePublicKey } from "../security/sshKeys";
 import type { ServerUpdater } from "../cloud/serverUpdater";
 import type { Member } from "../planning/spec";
 
@@ -41,7 +41,7 @@ export class SshKeyRotation {
         `the bastion ${bastion.host} accepts only the previous key for ${bastion.user}`,
         "authorize the public key of access.privateKey on the bastion, then run `pulumi up` again",
       );
-    await this.runStep(1, describeAdmitStep(namesOf(members)), async () => {
+    await this.runStep(1, describeAuthorizeKeyStep(namesOf(members)), async () => {
       await forEachInParallel(members, (member) => this.authorizeAndTest(member, currentKey));
       await this.tools.machines.updateKeyPairs();
     });
@@ -54,10 +54,10 @@ export class SshKeyRotation {
   async revokePreviousKeys(members: Member[]): Promise<void> {
     const { present: currentKey, former } = await this.publicKeys();
     if (former.length === 0) return;
-    await this.runStep(2, describeDismissStep(namesOf(members)), async () => {
+    await this.runStep(2, describeRevokeKeyStep(namesOf(members)), async () => {
       await forEachInParallel(members, (member) => this.authorizeAndTest(member, currentKey));
       await forEachInParallel(members, async ({ name }) =>
-        revokeKeys(await this.tools.guests.reach(name), this.cluster.access.user, former, currentKey),
+        revokePreviousSshKeys(await this.tools.guests.reach(name), this.cluster.access.user, former, currentKey),
       );
     });
   }
@@ -65,7 +65,7 @@ export class SshKeyRotation {
   /** Authorizes the new key on a member and logs in with it. Throws if that fails, so that the previous key is kept. */
   private async authorizeAndTest({ name }: Member, currentKey: string): Promise<void> {
     const guest = await this.tools.guests.reach(name);
-    await authorizeKey(guest, this.cluster.access.user, currentKey);
+    await authorizeSshKey(guest, this.cluster.access.user, currentKey);
     await this.tools.held
       .switchConnection(guest, () => this.tools.guests.reconnectWithCurrentKey(name))
       .catch((error) => {
@@ -84,7 +84,7 @@ export class SshKeyRotation {
     const [currentKey = "", ...former] = await Promise.all(
       [this.cluster.access.privateKey, ...this.former].map(toPublicKey),
     );
-    return { present: currentKey, former: former.filter((key) => !isSameKey(key, currentKey)) };
+    return { present: currentKey, former: former.filter((key) => !isSamePublicKey(key, currentKey)) };
   }
 
   private async runStep(number: number, line: string, action: () => Promise<void>): Promise<void> {

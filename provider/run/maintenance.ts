@@ -2,7 +2,7 @@ import { datastoreByName } from "../datastores";
 import type { Outputs } from "../document/inputs";
 import { errorMessage } from "../errors";
 import { acquireLeases } from "../guest/lease";
-import { leavingMembersOf } from "../planning/spec";
+import { membersBeingRemoved } from "../planning/spec";
 import { loginTimeoutSeconds, connectToCluster } from "./connect";
 
 /**
@@ -10,11 +10,11 @@ import { loginTimeoutSeconds, connectToCluster } from "./connect";
  * recovery needs every member. If no member is reachable, this only logs a warning, because maintenance must be
  * possible while the cluster is down.
  */
-export async function pauseRecovery(state: Outputs): Promise<void> {
+export async function pauseAutomaticRecovery(state: Outputs): Promise<void> {
   const { pauseRecovery: pause } = datastoreByName(state.datastore).actions;
   if (!pause) return;
   const { pins, formerKeys: former, owner } = state;
-  const leaving = leavingMembersOf(state, state.known);
+  const leaving = membersBeingRemoved(state, state.known);
   const { guests, cluster } = connectToCluster(state, {
     leaving,
     pins,

@@ -6,17 +6,17 @@ import { toPlainJson } from "../document/unknowns";
 import { unreachableReason } from "../member/model";
 import type { MemberStatus } from "../member/status";
 import { memberNamesOf, type Member } from "../planning/spec";
-import type { Run } from "./run";
+import type { ClusterUpdateRun } from "./run";
 import { placementWarnings } from "./warnings";
 
-export type StoredObservation = Pick<Outputs, "seen" | "unreached">;
+export type StoredMemberStatuses = Pick<Outputs, "seen" | "unreached">;
 
 /** Merges newly observed member statuses with the stored ones. An unreachable member keeps its stored status. */
-export function mergeObservation(
+export function mergeMemberStatuses(
   datastore: AnyDatastore,
   before: Record<string, unknown>,
   now: Record<string, MemberStatus>,
-): StoredObservation {
+): StoredMemberStatuses {
   const unreached = Object.keys(now).filter((name) => unreachableReason(now[name]!) !== undefined);
   return {
     seen: Object.fromEntries(
@@ -30,11 +30,11 @@ export function mergeObservation(
 }
 
 /** Returns the outputs that Pulumi stores after a run. `known` lists the members that exist or may still exist. */
-export async function buildOutputs(
-  run: Run,
+export async function buildClusterOutputs(
+  run: ClusterUpdateRun,
   status: Outputs["status"],
   known: Member[],
-  observation: StoredObservation,
+  observation: StoredMemberStatuses,
 ): Promise<RawProperties> {
   const { raw, news, olds, former, guests, cloud, machines } = run;
   return toPlainJson({

@@ -1,9 +1,9 @@
-import { newHosts } from "../core/predict";
+import { preflightSeverityByNewServer } from "../core/predict";
 import type { Datastore } from "../datastores/datastore";
 import type { RunContext } from "../member/runContext";
 import type { PreflightHost, Severity } from "../member/preflight";
 import { Refused, errorMessage } from "../errors";
-import { collectFindings } from "./findings";
+import { collectPreflightFindings } from "./findings";
 import { observeMachine } from "../guest/machine";
 import type { MemberStatus } from "../member/status";
 import type { Member } from "../planning/spec";
@@ -14,14 +14,14 @@ import type { Member } from "../planning/spec";
  *
  * Returns whether the checks ran. They are skipped if no machine is new.
  */
-export async function preflight<O, S extends MemberStatus, Action extends string>(
+export async function runPreflightChecks<O, S extends MemberStatus, Action extends string>(
   datastore: Datastore<O, S, Action>,
   cluster: RunContext<O>,
   observed: Record<string, S>,
   log: (line: string) => void,
 ): Promise<boolean> {
   const { members, options, volumeSizes } = cluster.spec;
-  const severities = newHosts(
+  const severities = preflightSeverityByNewServer(
     datastore.model,
     members.map(({ name }) => name),
     observed,
@@ -51,7 +51,7 @@ export async function preflight<O, S extends MemberStatus, Action extends string
       return [];
     }
   };
-  const found = collectFindings((await Promise.all(members.map(inspectHost))).flat());
+  const found = collectPreflightFindings((await Promise.all(members.map(inspectHost))).flat());
   const withSeverity = (wanted: Severity) => found.filter(({ severity }) => severity === wanted);
   for (const { rule, saw, wayForward } of withSeverity("warning"))
     log(`warning: ${rule}. Seen: ${saw}. Way forward: ${wayForward}.`);

@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { desiredState } from "../core/desired";
+import { buildDesiredState } from "../core/desired";
 import { planCluster } from "../core/plan";
 import type { Datastore } from "../datastores/datastore";
 import type { RunContext, RolloutProgress } from "../member/runContext";
 import { unreachableStatus } from "../member/model";
-import { namesWhere, type MemberStatus } from "../member/status";
+import { memberNamesWhere, type MemberStatus } from "../member/status";
 import { errorMessage, Refused, StepFailed } from "../errors";
 import { isRunCancelled } from "../interruption";
 import { unapprovedSteps, type ApprovalRules, type ApprovedPlan } from "../planning/approval";
 import { describeSteps, parallelSteps, type Step } from "../planning/step";
-import { preflight } from "./preflight";
+import { runPreflightChecks } from "./preflight";
 import { takesMemberOutOfService } from "../planning/rollout";
 import type { Member, ClusterSpec } from "../planning/spec";
 
@@ -22,7 +22,7 @@ const maxRounds = 3;
  * Reads the status of all members in parallel, including those that are being removed. A member whose status cannot be
  * read is reported as `unreachable`.
  */
-export async function observe<O, S extends MemberStatus, Action extends string>(
+export async function observeAllMembers<O, S extends MemberStatus, Action extends string>(
   datastore: Datastore<O, S, Action>,
   cluster: RunContext<O>,
 ): Promise<Record<string, S>> {
@@ -42,7 +42,7 @@ const allMembers = ({ spec, leaving }: RunContext<unknown>): Member[] => [...spe
  * needed, because some facts can be observed only after earlier steps have run. New hosts get preflight checks before
  * the first step. `approved` holds the steps that the preview listed.
  */
-export async function reconcile<O, S extends MemberStatus, Action extends string>(
+export async function reconcileCluster<O, S extends MemberStatus, Action extends string>(
   datastore: Datastore<O, S, Action>,
   cluster: RunContext<O>,
   approved: ApprovedPlan,
@@ -52,11 +52,14 @@ export async function reconcile<O, S extends MemberStatus, Action extends string
   const pause = createRolloutPause(cluster.spec, rollout);
   let preflightDone = false;
   for (let round = 1; ; round++) {
-    const [observed, pending] = await Promise.all([observe(datastore, cluster), cluster.pendingServerChanges?.()]);
+    const [observed, pending] = await Promise.all([
+      observeAllMembers(datastore, cluster),
+      cluster.pendingServerChanges?.(),
+    ]);
     const progress = { deferred: rollout.deferred, resuming: approved.resuming };
     const { steps: plan, deferred } = planCluster(
       datastore,
-      desiredState(cluster.spec, { pending }),
+      buildDesiredState(cluster.spec, { pending }),
       observed,
       progress,
     );
@@ -72,7 +75,7 @@ export async function reconcile<O, S extends MemberStatus, Action extends string
       );
     log(`plan: ${describeSteps(plan).join("; ")}`);
     // A host whose image started its own database server is recognized as new only after that server is stopped.
-    preflightDone ||= await preflight(datastore, cluster, observed, log);
+    preflightDone ||= await runPreflightChecks(datastore, cluster, observed, log);
     const steps = plan.filter(({ on }) => on.length > 0);
     for (const [index, step] of steps.entries()) {
       throwIfCancelled(steps.slice(index));
@@ -91,7 +94,7 @@ export async function reconcile<O, S extends MemberStatus, Action extends string
  * example, if a run was killed while Pulumi was deleting the removed member's resources.
  */
 function withReturningMembers(approved: ApprovedPlan, observed: Record<string, MemberStatus>): ApprovedPlan {
-  const left = namesWhere(Object.entries(observed), (status) => status.is === "down" && status.left);
+  const left = memberNamesWhere(Object.entries(observed), (status) => status.is === "down" && status.left);
   return { ...approved, implied: parallelSteps("clean", left) };
 }
 

@@ -6,10 +6,10 @@ import { isRunCancelled } from "../interruption";
 import type { RunContext } from "../member/runContext";
 import type { MemberStatus } from "../member/status";
 import type { ApprovedPlan } from "../planning/approval";
-import { reconcile } from "./reconcile";
+import { reconcileCluster } from "./reconcile";
 
 /** The maximum number of reconnections in a run, and the seconds to wait for the members each time. */
-export const limits = { reconnections: 5, seconds: 120 };
+export const reconnectLimits = { reconnections: 5, seconds: 120 };
 
 /**
  * Lets a run continue after an SSH connection drops, without resending any command. The run:
@@ -18,7 +18,7 @@ export const limits = { reconnections: 5, seconds: 120 };
  * 3. waits for its earlier commands to finish on the members;
  * 4. observes the members and plans again.
  */
-export class Reconnection {
+export class SshReconnector {
   private count = 0;
   private isAllowed = true;
 
@@ -49,7 +49,7 @@ export class Reconnection {
   private async recover(failure: unknown, heldLease?: HeldLeases): Promise<void> {
     if (!this.canReconnect()) throw failure;
     this.log(`interrupted: ${errorMessage(failure).replaceAll("\n", "; ")}`);
-    while (this.count++ < limits.reconnections) {
+    while (this.count++ < reconnectLimits.reconnections) {
       try {
         return await this.reconnect(heldLease);
       } catch (error) {
@@ -97,7 +97,7 @@ export class Reconnection {
           : cluster.guest(name);
       const resuming = approved.resuming || hasActed;
       try {
-        return await reconcile(guarded, { ...cluster, rollout, guest }, { ...approved, resuming }, this.log);
+        return await reconcileCluster(guarded, { ...cluster, rollout, guest }, { ...approved, resuming }, this.log);
       } finally {
         hasEnded = true;
       }
@@ -133,8 +133,8 @@ export class Reconnection {
 
   private async reconnect(heldLease?: HeldLeases): Promise<void> {
     const dropped = this.guests.dropped().join(", ");
-    this.log(`lost the SSH connection to ${dropped}; reconnecting (${this.count} of ${limits.reconnections})`);
-    const names = this.guests.reconnect(limits.seconds, heldLease?.suspend());
+    this.log(`lost the SSH connection to ${dropped}; reconnecting (${this.count} of ${reconnectLimits.reconnections})`);
+    const names = this.guests.reconnect(reconnectLimits.seconds, heldLease?.suspend());
     // Each lease is renewed as soon as its member answers, because another member may take minutes.
     const results = await Promise.allSettled(names.map((name) => this.resume(name, heldLease)));
     const errors = results.flatMap((result) => (result.status === "rejected" ? [result.reason as unknown] : []));
@@ -156,7 +156,7 @@ export class Reconnection {
   private tooManyDrops(): Error {
     return new Error(
       `cannot continue: the SSH connection to ${this.guests.dropped().join(", ")} dropped after the run had already ` +
-        `reconnected ${limits.reconnections} times. Check the network path to the members, then run \`pulumi up\` again`,
+        `reconnected ${reconnectLimits.reconnections} times. Check the network path to the members, then run \`pulumi up\` again`,
     );
   }
 }

@@ -1,28 +1,28 @@
-import { lazyCloudClient } from "../cloud/access";
+import { createLazyNovaClient } from "../cloud/access";
 import { datastoreByName } from "../datastores";
 import type { RawProperties } from "../document/changes";
 import type { Outputs } from "../document/inputs";
 import { toPlainJson } from "../document/unknowns";
 import { unreachableReason } from "../member/model";
-import { leavingMembersOf } from "../planning/spec";
-import { mergeObservation } from "./outputs";
+import { membersBeingRemoved } from "../planning/spec";
+import { mergeMemberStatuses } from "./outputs";
 import { loginTimeoutSeconds, connectToCluster } from "./connect";
-import { observe } from "./reconcile";
+import { observeAllMembers } from "./reconcile";
 import { placementWarnings } from "./warnings";
 
 /** Observes a cluster for `pulumi refresh`, and returns its new outputs. `props` are the stored outputs, unparsed. */
 export async function refreshOutputs(olds: Outputs, props: Outputs): Promise<RawProperties> {
   const datastore = datastoreByName(olds.datastore);
   const { guests, cluster } = connectToCluster(olds, {
-    leaving: leavingMembersOf(olds, olds.known),
+    leaving: membersBeingRemoved(olds, olds.known),
     pins: olds.pins,
     former: olds.formerKeys,
     seconds: loginTimeoutSeconds,
     log: console.log,
   });
   try {
-    const now = await observe(datastore, { ...cluster, passive: olds.maintenance });
-    const { seen: observed, unreached } = mergeObservation(datastore, olds.seen, now);
+    const now = await observeAllMembers(datastore, { ...cluster, passive: olds.maintenance });
+    const { seen: observed, unreached } = mergeMemberStatuses(datastore, olds.seen, now);
     for (const name of unreached)
       console.log(
         `[${olds.owner.cluster}] cannot observe ${name} (${unreachableReason(now[name]!)}); keeping its last known status`,
@@ -31,7 +31,7 @@ export async function refreshOutputs(olds: Outputs, props: Outputs): Promise<Raw
       ...props,
       seen: observed,
       unreached,
-      warnings: await placementWarnings(olds, lazyCloudClient(olds), olds.warnings),
+      warnings: await placementWarnings(olds, createLazyNovaClient(olds), olds.warnings),
       pins: await guests.pinsToStore(olds.known),
     });
   } finally {

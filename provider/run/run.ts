@@ -1,19 +1,19 @@
-import { lazyCloudClient } from "../cloud/access";
-import { recordedServerSpecs, ServerUpdater } from "../cloud/serverUpdater";
-import type { Cloud } from "../cloud/nova";
+import { createLazyNovaClient } from "../cloud/access";
+import { storedFlavorsAndImages, ServerUpdater } from "../cloud/serverUpdater";
+import type { NovaClient } from "../cloud/nova";
 import { datastoreByName } from "../datastores";
 import type { AnyDatastore } from "../datastores/datastore";
 import type { RawProperties } from "../document/changes";
 import { inputsSchema, parseOrThrow, type Inputs, type Outputs } from "../document/inputs";
-import { afterInterruption, interruptedRuns, possibleMembers } from "../document/journal";
+import { stateAfterInterruptedRuns, interruptedRuns, membersPossiblyInCluster } from "../document/journal";
 import type { GuestConnections } from "../guest/guests";
 import type { RunContext } from "../member/runContext";
-import { leavingMembersOf, type Member } from "../planning/spec";
+import { membersBeingRemoved, type Member } from "../planning/spec";
 import { previousPrivateKeys } from "../security/sshKeys";
 import { connectToCluster } from "./connect";
 
 /** The inputs and dependencies of one `pulumi up` on a cluster. */
-export interface Run {
+export interface ClusterUpdateRun {
   /** The unparsed inputs from Pulumi. The outputs are built from them. */
   raw: RawProperties;
   news: Inputs;
@@ -25,21 +25,21 @@ export interface Run {
   former: string[];
   guests: GuestConnections;
   cluster: RunContext<unknown> & { run: string };
-  cloud: () => Promise<Cloud | undefined>;
+  cloud: () => Promise<NovaClient | undefined>;
   machines: ServerUpdater;
 }
 
-export function createRun(raw: RawProperties, stored?: Outputs): Run {
+export function createClusterUpdateRun(raw: RawProperties, stored?: Outputs): ClusterUpdateRun {
   const news = parseOrThrow(inputsSchema, raw, "cluster");
   const runs = interruptedRuns(stored, news);
-  const olds = stored && afterInterruption(stored, runs, news.members);
+  const olds = stored && stateAfterInterruptedRuns(stored, runs, news.members);
   // A creation that was killed has stored nothing, so only the journal knows its members and its key.
-  const leaving = leavingMembersOf(news, olds?.known ?? possibleMembers([], runs, news.members));
+  const leaving = membersBeingRemoved(news, olds?.known ?? membersPossiblyInCluster([], runs, news.members));
   const keysOfRuns = { access: news.access, formerKeys: runs.map(({ privateKey }) => privateKey) };
   const former = previousPrivateKeys(news.access.privateKey, olds ?? keysOfRuns);
-  const cloud = lazyCloudClient(news);
+  const cloud = createLazyNovaClient(news);
   const { guests, cluster } = connectToCluster(news, { leaving, pins: olds?.pins ?? {}, former, log: console.log });
-  const machines = new ServerUpdater(news.members, news.servers, recordedServerSpecs(news.members, olds), cloud);
+  const machines = new ServerUpdater(news.members, news.servers, storedFlavorsAndImages(news.members, olds), cloud);
   return {
     raw,
     news,

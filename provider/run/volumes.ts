@@ -1,7 +1,7 @@
 import { memberNamesOf, type Member } from "../planning/spec";
 
 /** Logs the volumes that removed members leave behind, so that users do not keep paying for them unknowingly. */
-export function logKeptVolumes(cluster: string, leavers: Member[]): void {
+export function logVolumesOfRemovedMembers(cluster: string, leavers: Member[]): void {
   const withVolumes = leavers.filter(({ volume }) => volume !== "");
   if (withVolumes.length === 0) return;
   console.log(

@@ -1,4 +1,4 @@
-import type { Cloud } from "../cloud/nova";
+import type { NovaClient } from "../cloud/nova";
 import { findPlacementViolations, readPlacements } from "../cloud/placement";
 import type { Inputs } from "../document/inputs";
 import { memberNamesOf } from "../planning/spec";
@@ -9,7 +9,7 @@ import { memberNamesOf } from "../planning/spec";
  */
 export async function placementWarnings(
   { owner, members, servers }: Inputs,
-  cloud: () => Promise<Cloud | undefined>,
+  cloud: () => Promise<NovaClient | undefined>,
   before?: string[],
 ): Promise<string[] | undefined> {
   const nova = await cloud().catch(() => undefined);

@@ -2,14 +2,14 @@ import { Refused } from "../errors";
 import { parallelSteps, type Step } from "../planning/step";
 
 /** The CA names of a cluster that does not set `authorities`. */
-export const defaultAuthorities = ["1"];
+export const defaultCaNames = ["1"];
 
 /**
  * Returns an error message if a change to the list of CAs is too large for one `pulumi up`. The first CA in the list
  * signs the certificates. Members and clients must already trust a CA before it starts signing, and the current signer
  * cannot be removed in the run that replaces it.
  */
-export function checkAuthorityChange(previous: string[], desired: string[]): string | undefined {
+export function checkCaListChange(previous: string[], desired: string[]): string | undefined {
   const [[currentSigner], [signer]] = [previous as [string], desired as [string]];
   const list = (names: string[]) => JSON.stringify(names);
   if (!previous.includes(signer))
@@ -37,11 +37,11 @@ type Statuses = [name: string, status: object & CertificateStatus & { is: string
  * Returns the name under which an orphaned CA is reported. A CA is orphaned if a run installed it on members, but was
  * interrupted before saving it in Pulumi's state. Its private key is lost, and it has signed nothing.
  */
-export const orphanedAuthorityName = (name: string): string => `${name} of another run`;
+export const nameForOrphanedCa = (name: string): string => `${name} of another run`;
 
 /** Checks whether a member trusts a CA that is no longer desired. */
-export const trustsUndesiredAuthority = (desired: string[], { authorities = [] }: CertificateStatus): boolean =>
-  authorities.some((name) => ![...desired, ...desired.map(orphanedAuthorityName)].includes(name));
+export const trustsObsoleteCa = (desired: string[], { authorities = [] }: CertificateStatus): boolean =>
+  authorities.some((name) => ![...desired, ...desired.map(nameForOrphanedCa)].includes(name));
 
 /** Checks whether a member's certificates need no change. */
 const isUpToDate = (desired: string[], { authorities, unloaded }: CertificateStatus): boolean =>
@@ -135,9 +135,9 @@ const signNote = (signer: string) => `certificates signed by authority ${signer}
  * Removes the CA names from a member's status if they are the default, before the status is stored. The stored status
  * then matches those from older releases, in which CAs had no names.
  */
-export function omitDefaultAuthorities<Status extends object>(status: Status): Status {
+export function omitDefaultCaNames<Status extends object>(status: Status): Status {
   const { authorities, unloaded, configured } = status as CertificateStatus & { configured?: boolean };
-  if (!configured || unloaded || authorities?.join() !== defaultAuthorities.join()) return status;
+  if (!configured || unloaded || authorities?.join() !== defaultCaNames.join()) return status;
   const { authorities: _, ...rest } = status as CertificateStatus;
   return rest as Status;
 }
@@ -146,12 +146,12 @@ export function omitDefaultAuthorities<Status extends object>(status: Status): S
  * Adds back the CA names that `omitDefaultCaNames` removed from a member's stored status. A member without a stored
  * status is assumed to trust the CAs in `previous`, which the last run requested.
  */
-export function restoreAuthorities<Status extends object>(
+export function restoreOmittedCaNames<Status extends object>(
   status: Status,
   stored: object | undefined,
   previous: string[],
 ): Status {
   if ((status as CertificateStatus).authorities !== undefined || !(status as { configured?: boolean }).configured)
     return status;
-  return { ...status, authorities: stored !== undefined && "configured" in stored ? defaultAuthorities : previous };
+  return { ...status, authorities: stored !== undefined && "configured" in stored ? defaultCaNames : previous };
 }

@@ -1,18 +1,24 @@
 import { createHash, X509Certificate } from "node:crypto";
-import { orphanedAuthorityName, type CertificateStatus } from "./authorities";
-import type { Authority } from "../document/inputs";
+import { nameForOrphanedCa, type CertificateStatus } from "./authorities";
+import type { CertificateAuthority } from "../document/inputs";
 
 /** Returns a cluster's CAs as a list. The CA that signs certificates comes first, then those that are only trusted. */
-export const listAuthorities = ({ trusted = [], ...signer }: Authority): Authority[] => [signer, ...trusted];
+export const listAuthorities = ({ trusted = [], ...signer }: CertificateAuthority): CertificateAuthority[] => [
+  signer,
+  ...trusted,
+];
 
-/** Combines a list of CAs into one `Authority`, in which the first signs and the others are only trusted. */
-export const combineAuthorities = ([signer, ...trusted]: Authority[]): Authority => ({
+/** Combines a list of CAs into one `CertificateAuthority`, in which the first signs and the others are only trusted. */
+export const combineAuthorities = ([signer, ...trusted]: CertificateAuthority[]): CertificateAuthority => ({
   ...signer!,
   ...(trusted.length > 0 && { trusted }),
 });
 
 /** Returns a PEM bundle of all the cluster's CA certificates. Members and clients use it to verify TLS peers. */
-export const trustBundleOf = ({ certificate, trusted = [] }: Pick<Authority, "certificate" | "trusted">): string =>
+export const trustBundleOf = ({
+  certificate,
+  trusted = [],
+}: Pick<CertificateAuthority, "certificate" | "trusted">): string =>
   [certificate, ...trusted.map((other) => other.certificate)]
     .map((text, index, all) => (index < all.length - 1 ? `${text.trimEnd()}\n` : text))
     .join("");
@@ -29,7 +35,7 @@ export const isSameCertificate = (one: string, other: string): boolean => one.tr
  */
 function nameFromSubject(pem: string, names: string[]): string {
   const [, name = "1"] = /^CN=\S+ authority(?: (\S+))?$/m.exec(new X509Certificate(pem).subject) ?? [];
-  return names.includes(name) ? orphanedAuthorityName(name) : name;
+  return names.includes(name) ? nameForOrphanedCa(name) : name;
 }
 
 /**
@@ -41,7 +47,7 @@ function nameFromSubject(pem: string, names: string[]): string {
  */
 export function certificateStatusOf(
   names: string[],
-  authority: Authority,
+  authority: CertificateAuthority,
   { bundle: text = "", record, dropped = "" }: { bundle?: string; record?: string; dropped?: string },
 ): CertificateStatus {
   if (text === "") return {};
@@ -70,10 +76,14 @@ export const certificateChecksum = (certificate: string): string => sha256(certi
  * A current CA that is no longer desired is returned without a private key. It stays trusted during the first two
  * stages, because other members may still present its certificates.
  */
-export function authoritiesAfterStage(stage: string | undefined, desired: Authority, currentBundle: string): Authority {
+export function authoritiesForRotationStage(
+  stage: string | undefined,
+  desired: CertificateAuthority,
+  currentBundle: string,
+): CertificateAuthority {
   if (stage !== "trust" && stage !== "sign") return desired;
   const known = listAuthorities(desired);
-  const findIn = (authorities: Authority[], pem: string) =>
+  const findIn = (authorities: CertificateAuthority[], pem: string) =>
     authorities.find(({ certificate }) => isSameCertificate(certificate, pem));
   const current = splitCertificates(currentBundle).map(
     (pem) => findIn(known, pem) ?? { certificate: `${pem}\n`, key: "" },

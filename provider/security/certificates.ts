@@ -1,5 +1,5 @@
 import { createPrivateKey, KeyObject, randomBytes, webcrypto } from "node:crypto";
-import type { Authority } from "../document/inputs";
+import type { CertificateAuthority } from "../document/inputs";
 
 /** Loads the X.509 library on first use, so that a preview without changes does not have to wait for it. */
 async function loadX509(): Promise<typeof import("@peculiar/x509")> {
@@ -28,7 +28,7 @@ const importKey = (pem: string) =>
  * Creates a self-signed CA for one cluster. `name` is its entry in the `authorities` argument. The CA's private key
  * stays encrypted in Pulumi's state, and is never sent to the members.
  */
-export async function newAuthority(cluster: string, name = "1"): Promise<Authority> {
+export async function newAuthority(cluster: string, name = "1"): Promise<CertificateAuthority> {
   const x509 = await loadX509();
   const keys = await generateKeyPair();
   const title = name === "1" ? "authority" : `authority ${name}`;
@@ -51,11 +51,15 @@ export async function newAuthority(cluster: string, name = "1"): Promise<Authori
 type MemberIdentity = Record<"name" | "address", string>;
 
 /** Issues a member's certificate for server and client authentication, because members also connect to each other. */
-export const newLeafCertificate = async (authority: Authority, name: string, address: string) =>
+export const newLeafCertificate = async (authority: CertificateAuthority, name: string, address: string) =>
   issueLeaf(authority, name, [{ name, address }], await generateKeyPair());
 
 /** Issues one RSA certificate that all members share, for a database that cannot use per-member ECDSA certificates. */
-export async function newSharedLeafCertificate(authority: Authority, cluster: string, members: MemberIdentity[]) {
+export async function newSharedLeafCertificate(
+  authority: CertificateAuthority,
+  cluster: string,
+  members: MemberIdentity[],
+) {
   const rsa = {
     name: "RSASSA-PKCS1-v1_5",
     modulusLength: 3072,
@@ -65,7 +69,12 @@ export async function newSharedLeafCertificate(authority: Authority, cluster: st
   return issueLeaf(authority, cluster, members, await webcrypto.subtle.generateKey(rsa, true, ["sign", "verify"]));
 }
 
-async function issueLeaf(authority: Authority, name: string, members: MemberIdentity[], keys: webcrypto.CryptoKeyPair) {
+async function issueLeaf(
+  authority: CertificateAuthority,
+  name: string,
+  members: MemberIdentity[],
+  keys: webcrypto.CryptoKeyPair,
+) {
   const x509 = await loadX509();
   const issuer = new x509.X509Certificate(authority.certificate);
   const certificate = await x509.X509CertificateGenerator.create({
@@ -94,7 +103,7 @@ async function issueLeaf(authority: Authority, name: string, members: MemberIden
 /** Checks that `certificate` was signed by `authority`, names this member, and is valid for at least another year. */
 export async function isValidLeafCertificate(
   certificate: string,
-  authority: Authority,
+  authority: CertificateAuthority,
   name: string,
   address: string,
 ): Promise<boolean> {

@@ -7,11 +7,12 @@ const managedKeyComment = "pulumi-openstack-datastores";
 const blobOf = (text: string): string | undefined =>
   text.trimStart().startsWith("#") ? undefined : /(?:^|\s)(AAAA[\w+/]+=*)(?=\s|$)/.exec(text)?.[1];
 
-export const isSameKey = (one: string, other: string): boolean =>
+export const isSamePublicKey = (one: string, other: string): boolean =>
   blobOf(one) !== undefined && blobOf(one) === blobOf(other);
 
 /** Checks whether a line authorizes the key unconditionally, that is, without options before it. */
-const authorizes = (line: string, key: string): boolean => isSameKey(line, key) && /^\s*(ssh|ecdsa|sk)-/.test(line);
+const authorizes = (line: string, key: string): boolean =>
+  isSamePublicKey(line, key) && /^\s*(ssh|ecdsa|sk)-/.test(line);
 
 const splitLines = (file: string): string[] =>
   file.split("\n").filter((line, index, all) => line !== "" || index < all.length - 1);
@@ -37,9 +38,9 @@ export function withoutPreviousKeys(file: string, previousKeys: string[], curren
       "cannot remove the previous SSH key, because the new key is missing from `authorized_keys`. Run `pulumi up` again to add it",
     );
   const shouldRemove = (line: string) =>
-    !isSameKey(line, currentKey) &&
+    !isSamePublicKey(line, currentKey) &&
     blobOf(line) !== undefined &&
-    (previousKeys.some((key) => isSameKey(line, key)) || line.endsWith(` ${managedKeyComment}`));
+    (previousKeys.some((key) => isSamePublicKey(line, key)) || line.endsWith(` ${managedKeyComment}`));
   return lines.some(shouldRemove) ? joinLines(lines.filter((line) => !shouldRemove(line))) : file;
 }
 
@@ -65,12 +66,12 @@ export const isSshKeyChanging = (
 ): boolean =>
   (olds.formerKeys ?? []).length > 0 ||
   ([olds.servers, servers].every((each) => typeof each.publicKey === "string" && !isUnknown(each.publicKey)) &&
-    !isSameKey(olds.servers.publicKey as string, servers.publicKey as string));
+    !isSamePublicKey(olds.servers.publicKey as string, servers.publicKey as string));
 
 /** Returns the plan line for the `admit` step, which authorizes a new SSH key before all other steps. */
-export const describeAdmitStep = (members: string[]): string => `admit ${members.join(" ")} (new key)`;
+export const describeAuthorizeKeyStep = (members: string[]): string => `admit ${members.join(" ")} (new key)`;
 /**
  * Returns the plan line for the `dismiss` step, which revokes the previous SSH key. That step comes last, so that both
  * keys work after an interrupted run.
  */
-export const describeDismissStep = (members: string[]): string => `dismiss ${members.join(" ")} (previous key)`;
+export const describeRevokeKeyStep = (members: string[]): string => `dismiss ${members.join(" ")} (previous key)`;

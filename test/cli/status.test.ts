@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import type { ClusterStatus } from "../../cli/status";
 import { formatClusterStatus } from "../../cli/statusText";
-import { runArgumentsOf } from "../../provider/document/journal";
+import { pickJournaledArguments } from "../../provider/document/journal";
 import { golden } from "../support/goldens";
 import { member } from "../support/cluster";
 import { known, privateKey, rootPassword } from "../support/document";
@@ -31,7 +31,7 @@ describe("status", () => {
   it("reports a killed run and the members that it added, which only the journal knows", async () => {
     const withJournal = (revision: number) => {
       const stack = exported([{ ...orders, revision: 1 }]);
-      const current = runArgumentsOf({ ...known, members: [...known.members, member("orders-4")] });
+      const current = pickJournaledArguments({ ...known, members: [...known.members, member("orders-4")] });
       const type = "pulumi-nodejs:dynamic/datastores:Journal";
       stack.deployment.resources.push({
         type,

@@ -7,7 +7,7 @@ import { runtime } from "@pulumi/pulumi";
 import fc from "fast-check";
 import { golden } from "../support/goldens";
 import type { GaleraCluster } from "../../components";
-import { connectionStrings } from "../../components/galera";
+import { buildConnectionStrings } from "../../components/galera";
 import { publicKeyOf } from "../../components/keys";
 import { caBundleOf } from "../../components/outputs";
 import * as sshpk from "sshpk";
@@ -375,7 +375,7 @@ describe("GaleraCluster", () => {
   it("gives strings that parse as URLs, from which any password comes back", () =>
     fc.assert(
       fc.property(fc.string({ unit: "grapheme", minLength: 8 }), (password) => {
-        const { mysql2, mariadb, sqlalchemy, jdbc } = connectionStrings(
+        const { mysql2, mariadb, sqlalchemy, jdbc } = buildConnectionStrings(
           ["198.18.0.11:3306", "198.18.0.12:3306"],
           password,
         );

@@ -2,7 +2,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import { GaleraCluster } from "../../components";
-import { identitySettings } from "../../provider/cloud/settings";
+import { authOptionSources } from "../../provider/cloud/settings";
 import { least, program } from "./program";
 
 describe("the login that a cluster gets from its OpenStack provider", () => {
@@ -89,7 +89,7 @@ describe("the login that a cluster gets from its OpenStack provider", () => {
   });
 
   it("covers all settings that affect a login", async () => {
-    const names = Object.values(identitySettings).map(([name]) => name);
+    const names = Object.values(authOptionSources).map(([name]) => name);
     configured(Object.fromEntries(names.map((name) => [name, "hush"])), names);
     deepEqual(((await handed()) as { withheld: string[] }).withheld.sort(), names.sort());
   });

@@ -1,6 +1,6 @@
 import { deepEqual, doesNotReject, equal, rejects } from "node:assert/strict";
 import type { GaleraClusterArgs } from "../../components";
-import { memberNames } from "../../components/numbered";
+import { numberedMemberNames } from "../../components/numbered";
 import { galera, program, settled, type Registered } from "./program";
 
 const of = (registered: Registered[], type: string) => registered.filter((each) => each.type.endsWith(`:${type}`));
@@ -22,7 +22,7 @@ describe("members of a GaleraCluster", () => {
       [3, ["orders-2", "orders-2"], [1, 3, 4]],
     ] as const)
       it(`${count} without ${without.join(", ") || "nobody"}`, () =>
-        deepEqual(memberNames("orders", count, [...without]), named(...numbers)));
+        deepEqual(numberedMemberNames("orders", count, [...without]), named(...numbers)));
 
     it("each have a server, volume, disk and port, and appear in the document and the diagram", async () => {
       const { registered, result } = await program(() => galera({ without: ["orders-2"] }));

@@ -1,7 +1,7 @@
 import { deepEqual } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { GaleraCluster } from "../../components";
-import type { Before } from "../../provider";
+import type { PreviousStackState } from "../../provider";
 import { answerOf, least, program } from "./program";
 
 const clusterType = "pulumi-nodejs:dynamic/datastores:Cluster";
@@ -13,7 +13,7 @@ const stored = (name: string, deletionProtection = true) => ({
 });
 
 /** Returns the previous state that each cluster of a program receives, by cluster name. */
-async function toldAll(state: object, body: () => unknown): Promise<[string, Before][]> {
+async function toldAll(state: object, body: () => unknown): Promise<[string, PreviousStackState][]> {
   const { registered } = await program(
     body,
     false,
@@ -21,7 +21,7 @@ async function toldAll(state: object, body: () => unknown): Promise<[string, Bef
     "organization",
   );
   return registered.flatMap(({ type, name, inputs }) =>
-    type.endsWith(":Requirements") ? [[name, inputs.before as Before]] : [],
+    type.endsWith(":Requirements") ? [[name, inputs.before as PreviousStackState]] : [],
   );
 }
 

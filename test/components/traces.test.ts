@@ -1,10 +1,10 @@
 import { deepEqual, equal, throws } from "node:assert/strict";
-import { withShortTraces } from "../../components/stackTraces";
+import { withShortStackTraces } from "../../components/stackTraces";
 
 describe("stack traces, while resources are registered", () => {
   const linesOf = ({ stack = "" }: Error) => stack.split("\n").filter((line) => line.startsWith("    at ")).length;
   const before = Error.stackTraceLimit;
-  const limits = (): number[] => [withShortTraces(() => linesOf(new Error())), Error.stackTraceLimit];
+  const limits = (): number[] => [withShortStackTraces(() => linesOf(new Error())), Error.stackTraceLimit];
   afterEach(() => {
     Error.stackTraceLimit = before;
     delete process.env.PULUMI_DEBUG_PROMISE_LEAKS;
@@ -17,7 +17,7 @@ describe("stack traces, while resources are registered", () => {
       throw new Error("broken");
     };
     throws(
-      () => withShortTraces(broken),
+      () => withShortStackTraces(broken),
       ({ stack }: Error) => /at broken .*traces\.test/.test(stack!),
     );
     equal(Error.stackTraceLimit, before);

@@ -1,5 +1,5 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { internodePort, optionsFile } from "../../provider/datastores/cassandra/configuration";
+import { internodePort, cassandraYamlPath } from "../../provider/datastores/cassandra/configuration";
 import { CassandraFixture } from "../harness/cassandra/fixture";
 import { recoversFromReboot } from "../harness/reboots";
 import { until } from "../harness/fixture";
@@ -69,7 +69,7 @@ describe("a Cassandra cluster on real guests after killed and reverted runs, and
 
   it("serves again by itself when the seed returns after another member has reached its start limit", async () => {
     // The second member is then not a seed, like the fourth and later members of a larger cluster.
-    await onSecond(`sed -i 's/,${fixture.cluster.address("events-2")}:${internodePort}//' ${optionsFile}`);
+    await onSecond(`sed -i 's/,${fixture.cluster.address("events-2")}:${internodePort}//' ${cassandraYamlPath}`);
     // Each of its five starts then waits 4 seconds for another member, instead of 60.
     const setting = "[Service]\\nEnvironment=JVM_EXTRA_OPTS=-Dcassandra.ring_delay_ms=2000\\n";
     const file = "/etc/systemd/system/cassandra.service.d/impatient.conf";

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
-import { connectionStrings, type ConnectionStrings } from "../../components/galera";
+import { buildConnectionStrings, type ConnectionStrings } from "../../components/galera";
 import { newAuthority } from "../../provider/security/certificates";
 import { loopback, type Loopback } from "../provider/datastores/galera/loopback";
 import { Lab, until } from "../provider/datastores/redis/lab";
@@ -300,7 +300,7 @@ describe("docs/clients.md", function () {
         endpoints,
         rootPassword: password,
         caCertificate: cluster.caCertificate,
-        connectionStrings: connectionStrings(endpoints, password),
+        connectionStrings: buildConnectionStrings(endpoints, password),
       });
     });
 
@@ -314,12 +314,12 @@ describe("docs/clients.md", function () {
         ({ client, kind, rest }) as { client: keyof typeof urls; kind: keyof ConnectionStrings; rest: string },
     );
     it("has a URL for each kind of client", () =>
-      deepEqual(table.map(({ kind }) => kind).sort(), Object.keys(connectionStrings([], "")).sort()));
+      deepEqual(table.map(({ kind }) => kind).sort(), Object.keys(buildConnectionStrings([], "")).sort()));
     for (const { client, kind, rest } of table)
       it(`${client} accepts its URL and verifies the server`, () =>
         desk.takes(
           client,
-          `${connectionStrings(members.map(cluster.endpoint), password)[kind]}${rest}`,
+          `${buildConnectionStrings(members.map(cluster.endpoint), password)[kind]}${rest}`,
           cluster.caCertificate,
         ));
 

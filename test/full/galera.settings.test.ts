@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { acquireLeases } from "../../provider/guest/lease";
-import { connect } from "../../provider/guest/ssh";
+import { connectToGuest } from "../../provider/guest/ssh";
 import { GaleraFixture } from "../harness/galera/fixture";
 import { until } from "../harness/fixture";
 import { Hogs } from "./hogs";
@@ -148,7 +148,7 @@ describe("a Galera cluster that a setting makes unresponsive or unable to start,
   });
 
   it("is unlocked from a hung run, which can then run no more commands", async () => {
-    const { guest, close } = await connect(
+    const { guest, close } = await connectToGuest(
       { name: "orders-2", address: fixture.cluster.address("orders-2") },
       {
         run: "hung",

@@ -1,5 +1,5 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
-import { observePerconaAccounts, secureAccounts } from "../../provider/datastores/galera/accounts/percona";
+import { observePerconaAccounts, setUpPerconaAccounts } from "../../provider/datastores/galera/accounts/percona";
 import { findSlowWrite } from "../../provider/datastores/galera/report/slowWrites";
 import {
   certificateDirectory,
@@ -11,7 +11,7 @@ import { validateOptionsOnServer } from "../../provider/datastores/galera/settin
 import { initializeDataScript } from "../../provider/datastores/galera/settings/initialization";
 import type { Options } from "../../provider/datastores/galera/options";
 import { optionsRemovedIn84 } from "../../provider/datastores/galera/vendors/perconaOptions";
-import { restartWithRootReset } from "../../provider/datastores/galera/accounts/rootAccess";
+import { restartToResetRootLogin } from "../../provider/datastores/galera/accounts/rootAccess";
 import { settingsNeedingRestart, applyDynamicSettings } from "../../provider/datastores/galera/settings/settings";
 import { ensureSettingPrerequisites } from "../../provider/datastores/galera/actions/settingPrerequisites";
 import type { GaleraGuest } from "../../provider/datastores/galera/guest";
@@ -87,7 +87,7 @@ for (const release of Object.values(releases))
       const steps: [string, ...string[]][] = [[old], [next, old], [next]];
       for (const passwords of steps) {
         equal((await observePerconaAccounts(guest, passwords)).secured, false);
-        await secureAccounts(guest, passwords);
+        await setUpPerconaAccounts(guest, passwords);
         equal((await observePerconaAccounts(guest, passwords)).secured, true);
       }
       equal((await observePerconaAccounts(guest, [old])).secured, false);
@@ -186,7 +186,7 @@ for (const release of Object.values(releases))
     it("restores root's access after a restored dump has given it a password", async () => {
       await room.ask("ALTER USER root@localhost IDENTIFIED WITH caching_sha2_password BY 'unknown'");
       await rejects(room.ask("SELECT 1"), /Access denied/);
-      await restartWithRootReset(guest, () => restartWith(optionsWith()));
+      await restartToResetRootLogin(guest, () => restartWith(optionsWith()));
       equal(await room.ask("SELECT CURRENT_USER()"), "root@localhost");
     });
   });

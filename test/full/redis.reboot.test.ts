@@ -1,4 +1,4 @@
-import { dataPath, nodesFile } from "../../provider/datastores/redis/settings/configuration";
+import { dataPath, nodesConfFile } from "../../provider/datastores/redis/settings/configuration";
 import { parseClusterNodes } from "../../provider/datastores/redis/cluster/nodes";
 import { keepRunning, recoversFromReboot } from "../harness/reboots";
 import { named, RedisFixture } from "../harness/redis/fixture";
@@ -22,7 +22,7 @@ describe("a Redis cluster on real guests whose members all reboot", function () 
     const others = members.filter((name) => name !== primary);
     const meanwhile = async () => {
       await keepRunning(fixture, others, fixture.server, 60);
-      const nodes = parseClusterNodes(await fixture.runOn(others[0]!, `grep -v ^vars ${dataPath}/${nodesFile}`));
+      const nodes = parseClusterNodes(await fixture.runOn(others[0]!, `grep -v ^vars ${dataPath}/${nodesConfFile}`));
       const { slots } = nodes.find(({ address }) => address === fixture.cluster.address(primary))!;
       console.log(`        meanwhile its replica has ${slots === "" ? "taken" : "not taken"} over`);
     };

@@ -1,4 +1,4 @@
-import { trustsUndesiredAuthority, type CertificateStatus } from "../../provider/security/authorities";
+import { trustsObsoleteCa, type CertificateStatus } from "../../provider/security/authorities";
 import type { Step } from "../../provider/planning/step";
 
 type Statuses = Record<string, object & CertificateStatus>;
@@ -24,7 +24,7 @@ export function certifiedAfter<Seen extends Statuses>(
             unloaded: undefined,
             remembers:
               remembers ??
-              (!forgets && step.argument === "drop" && trustsUndesiredAuthority(authorities, { authorities: were })
+              (!forgets && step.argument === "drop" && trustsObsoleteCa(authorities, { authorities: were })
                 ? true
                 : undefined),
           }

@@ -8,7 +8,7 @@ import { hostAddress, down, exec, folder as devcloud, reserve, up } from "../../
 import { engine } from "../../tools/engine";
 import { members, type Members } from "../../demo/members";
 import { stack, type Stack } from "../../demo/stack";
-import { connect } from "../../provider/guest/ssh";
+import { connectToGuest } from "../../provider/guest/ssh";
 import { inOrder } from "../support/inOrder";
 import { today, upCutAt, type Kind, type Moment } from "./interruptions";
 import { endedSteps, killAfter } from "./kill";
@@ -245,7 +245,7 @@ export abstract class Fixture {
 
   /** Returns whether a member accepts this key for its login user. */
   async admits(name: string, privateKey: string): Promise<boolean> {
-    return connect(
+    return connectToGuest(
       { name, address: this.cluster.address(name) },
       { run: "", seconds: 3, access: { user: "debian", privateKey }, secrets: [], log: () => undefined },
     ).then(
@@ -263,7 +263,7 @@ export abstract class Fixture {
   /** Runs a command on a member over a new connection, which also works after a reboot or while other members are off. */
   async runOn(name: string, command: string): Promise<string> {
     const access = { user: "debian", privateKey: readFileSync(this.stack.keyFile, "utf8") };
-    const { guest, close } = await connect(
+    const { guest, close } = await connectToGuest(
       { name, address: this.cluster.address(name) },
       { run: "", seconds: 20, access, secrets: [], log: () => undefined },
     );

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import fc from "fast-check";
 import { powerCut, powerOn } from "../../devcloud";
-import { connect } from "../../provider/guest/ssh";
+import { connectToGuest } from "../../provider/guest/ssh";
 import type { Stack } from "../../demo/stack";
 import { Cloud } from "../devcloud/cloud";
 
@@ -35,7 +35,7 @@ const expectedOutput: Partial<Record<Kind, RegExp>> = {
 
 /** Kills the SSH sessions of the login user on a member. */
 export async function dropConnections(member: string, stack: Stack): Promise<void> {
-  const { guest, close } = await connect(
+  const { guest, close } = await connectToGuest(
     { name: member, address: await addressOf(member) },
     {
       run: "",

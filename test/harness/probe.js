@@ -11,22 +11,22 @@ const load = Module._load;
 const wrapped = new WeakSet();
 Module._load = function (request, parent, ...rest) {
   const exported = load.call(this, request, parent, ...rest);
-  if (request.endsWith("/reconcile") && exported.reconcile && !wrapped.has(exported)) {
+  if (request.endsWith("/reconcile") && exported.reconcileCluster && !wrapped.has(exported)) {
     wrapped.add(exported);
-    const { reconcile, observe } = exported;
-    exported.reconcile = async (it, cluster, ...others) => {
+    const { reconcileCluster, observeAllMembers } = exported;
+    exported.reconcileCluster = async (it, cluster, ...others) => {
       if (mustEnd()) throw new Error("the test ends this run, which has reconnected");
-      return reconcile(
-        compared(it, () => observe(it, cluster)),
+      return reconcileCluster(
+        compared(it, () => observeAllMembers(it, cluster)),
         cluster,
         ...others,
       );
     };
   }
-  if (request.endsWith("/reconnect") && exported.limits && !wrapped.has(exported)) {
+  if (request.endsWith("/reconnect") && exported.reconnectLimits && !wrapped.has(exported)) {
     wrapped.add(exported);
-    const { seconds } = exported.limits;
-    Object.defineProperty(exported.limits, "seconds", { get: () => (mustEnd() ? 2 : seconds) });
+    const { seconds } = exported.reconnectLimits;
+    Object.defineProperty(exported.reconnectLimits, "seconds", { get: () => (mustEnd() ? 2 : seconds) });
   }
   return exported;
 };

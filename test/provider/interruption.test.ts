@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect, createServer } from "node:http2";
 import type { AddressInfo } from "node:net";
 import execa from "execa";
-import { eventually } from "../../provider/eventually";
+import { waitUntil } from "../../provider/waiting";
 
 /** The test runs in a child process, because a cancellation cannot be undone. */
 const isChild = process.env.INTERRUPTION === "child";
@@ -33,7 +33,7 @@ describe("a cancelled run", () => {
           "close",
         );
       };
-      const waiting = eventually("peace", { seconds: 60, every: 1 }, async () => "war");
+      const waiting = waitUntil("peace", { seconds: 60, every: 1 }, async () => "war");
       let ended = false;
       waiting.catch(() => {
         ended = true;

@@ -3,7 +3,7 @@ import { runtime } from "@pulumi/pulumi";
 import { galera } from "../../provider/datastores/galera";
 import type { Status } from "../../provider/datastores/galera/status";
 import { optionsWithDefaults } from "../../provider/document/inputs";
-import { afterInterruption, runArgumentsOf } from "../../provider/document/journal";
+import { stateAfterInterruptedRuns, pickJournaledArguments } from "../../provider/document/journal";
 import * as lifecycle from "../../provider/lifecycle";
 import { member } from "../support/cluster";
 import { of, privateKey } from "../support/document";
@@ -198,8 +198,8 @@ describe("a killed run", () => {
   it("leaves its SSH key to be tried, and its flavors and images to be read from Nova", async () => {
     await stack.up(three);
     const servers = { ...three.servers, image: "debian-13", memberOverrides: { "orders-2": { flavor: "m1.large" } } };
-    const run = runArgumentsOf({ ...four, servers, access: { privateKey: `${privateKey}new` } });
-    const { formerKeys, flavors, images, known } = afterInterruption(stack.outs!, [run], three.members);
+    const run = pickJournaledArguments({ ...four, servers, access: { privateKey: `${privateKey}new` } });
+    const { formerKeys, flavors, images, known } = stateAfterInterruptedRuns(stack.outs!, [run], three.members);
     deepEqual(formerKeys, [`${privateKey}new`]);
     deepEqual(flavors, { "orders-1": "m1.small", "orders-2": "", "orders-3": "m1.small", "orders-4": "m1.small" });
     deepEqual(Object.values(images!), ["", "", "", ""]);

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
-import { pauseFile } from "../../provider/datastores/galera/recovery/pause";
-import { runArgumentsOf } from "../../provider/document/journal";
+import { recoveryPausedFlagFile } from "../../provider/datastores/galera/recovery/pause";
+import { pickJournaledArguments } from "../../provider/document/journal";
 import { check, diff, read, update } from "../../provider/lifecycle";
 import { all, sight } from "../provider/datastores/galera/model";
 import { known, news, of } from "../support/document";
@@ -40,7 +40,7 @@ describe("a cluster in maintenance", () => {
   describe("pauses automatic recovery", () => {
     const paused = async (olds: object, news: object = maintained) => {
       const marked: string[] = [];
-      fleet.act = (member, command) => (command.includes(`touch ${pauseFile}`) && marked.push(member), "");
+      fleet.act = (member, command) => (command.includes(`touch ${recoveryPausedFlagFile}`) && marked.push(member), "");
       await update("orders", stored(sick, olds) as never, news as never);
       return marked;
     };
@@ -57,7 +57,7 @@ describe("a cluster in maintenance", () => {
     });
 
     it("again if a run that ended the maintenance was killed and reverted", async () => {
-      const unfinished = [{ revision: 1, arguments: runArgumentsOf(known) }];
+      const unfinished = [{ revision: 1, arguments: pickJournaledArguments(known) }];
       deepEqual(await paused(maintained, { ...maintained, revision: 2, unfinished }), members);
     });
 

@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
-import { findPendingServerChanges, recordedServerSpecs, ServerUpdater } from "../../provider/cloud/serverUpdater";
+import { findPendingServerChanges, storedFlavorsAndImages, ServerUpdater } from "../../provider/cloud/serverUpdater";
 import type { Outputs } from "../../provider/document/inputs";
-import { fingerprintsOf } from "../../provider/guest/ssh";
+import { hostKeyFingerprintsOf } from "../../provider/guest/ssh";
 import { create, diff, update } from "../../provider/lifecycle";
 import { noServerChanges } from "../../provider/planning/spec";
 import { withFakeNova } from "../support/access";
@@ -30,19 +30,19 @@ describe("flavors", () => {
 
   it("come from the stored record or else the arguments, and are unknown for a new server", () => {
     const olds = { known: known.members, servers: small };
-    deepEqual(recordedServerSpecs(known.members, olds).flavors, {
+    deepEqual(storedFlavorsAndImages(known.members, olds).flavors, {
       "orders-1": "small",
       "orders-2": "medium",
       "orders-3": "small",
     });
     deepEqual(
-      recordedServerSpecs([known.members[0]!, { ...known.members[1]!, server: "another" }, member("orders-4")], {
+      storedFlavorsAndImages([known.members[0]!, { ...known.members[1]!, server: "another" }, member("orders-4")], {
         ...olds,
         flavors: { "orders-1": "large" },
       }).flavors,
       { "orders-1": "large" },
     );
-    deepEqual(recordedServerSpecs(known.members), { flavors: {}, images: {} });
+    deepEqual(storedFlavorsAndImages(known.members), { flavors: {}, images: {} });
   });
 
   it("are pending where the recorded flavor differs from the desired one", () =>
@@ -59,7 +59,7 @@ describe("flavors", () => {
       await new ServerUpdater(
         known.members,
         small,
-        recordedServerSpecs(known.members, { known: known.members, servers: small }),
+        storedFlavorsAndImages(known.members, { known: known.members, servers: small }),
         () => Promise.reject(new Error("asked")),
       ).pending(),
       noServerChanges,
@@ -257,7 +257,7 @@ describe("a resize", function () {
     it("reads the new host keys from the console if it was interrupted before storing them", async () => {
       const [first] = known.members;
       Object.assign(nova.servers[first!.server]!, { image: "image-13", console: keysOf(7) });
-      fleet.hostKeys["orders-1"] = fingerprintsOf(keysOf(7), "console")[0]!;
+      fleet.hostKeys["orders-1"] = hostKeyFingerprintsOf(keysOf(7), "console")[0]!;
       fleet.seen = { ...all(names, "synced/2"), "orders-1": sight("whole:2,uninstalled,unmounted,unconfigured", 3) };
       await update("orders", { ...stored(), pins: { [first!.server]: "SHA256:former" } } as never, another as never);
       deepEqual(

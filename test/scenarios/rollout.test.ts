@@ -1,15 +1,15 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import fc from "fast-check";
 import { plan as planGalera } from "../../provider/datastores/galera/plan";
-import { plan as planRedis } from "../../provider/datastores/redis/plan";
-import { isClustered, shardOf, type Status } from "../../provider/datastores/redis/status";
+import { planClusterChanges as planRedis } from "../../provider/datastores/redis/plan";
+import { hasJoinedCluster, shardOf, type Status } from "../../provider/datastores/redis/status";
 import { check, diff, update } from "../../provider/lifecycle";
 import { describeSteps as lines, type Step } from "../../provider/planning/step";
 import {
-  pendingChangesExcept,
-  deferredByCanary,
+  omitServerChangesOfMembers,
+  membersWaitingForCanary,
   takesMemberOutOfService,
-  maskDeferredChanges,
+  hideChangesWaitingForCanary,
 } from "../../provider/planning/rollout";
 import { fast } from "../support/clock";
 import { under } from "../support/cluster";
@@ -133,13 +133,16 @@ describe("a rollout with a canary", () => {
       const names = namedRedis(3, 0);
       const observed = running(3, 0);
       for (const each of Object.values(observed)) Object.assign(each, change);
-      const back = deferredByCanary(names, observed);
+      const back = membersWaitingForCanary(names, observed);
       deepEqual(back, "configured" in change ? ["db-1-1", "db-2-1"] : []);
-      deepEqual(lines(planRedis({ members: names }, maskDeferredChanges(back, observed as Record<string, never>))), [
-        ...("configured" in change ? ["configure db-3-1"] : []),
-        `secure ${names.join(" ")}`,
-        `verify ${names.join(" ")}`,
-      ]);
+      deepEqual(
+        lines(planRedis({ members: names }, hideChangesWaitingForCanary(back, observed as Record<string, never>))),
+        [
+          ...("configured" in change ? ["configure db-3-1"] : []),
+          `secure ${names.join(" ")}`,
+          `verify ${names.join(" ")}`,
+        ],
+      );
     }
   });
 
@@ -147,13 +150,13 @@ describe("a rollout with a canary", () => {
     const [image, version] = ["debian-13", "11.8"];
     const pending = { resize: {}, rebuild: Object.fromEntries(members.map((name) => [name, image])) };
     const observed = all(members, "synced,is=10.11");
-    const back = deferredByCanary(members, observed, pending);
+    const back = membersWaitingForCanary(members, observed, pending);
     deepEqual(back, ["orders-1", "orders-2"]);
     const planned = (observed: SeenGalera) =>
       lines(
         planGalera(
-          { members, version, pending: pendingChangesExcept(back, pending) },
-          maskDeferredChanges(back, observed),
+          { members, version, pending: omitServerChangesOfMembers(back, pending) },
+          hideChangesWaitingForCanary(back, observed),
         ),
       );
     deepEqual(
@@ -195,7 +198,7 @@ describe("a rollout with a canary", () => {
   it("defers no member if nothing changes or members are joining", () => {
     const galera = (words: string[]) => {
       const observed = Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)]));
-      return deferredByCanary(Object.keys(observed), observed);
+      return membersWaitingForCanary(Object.keys(observed), observed);
     };
     deepEqual(galera(["synced", "synced", "synced"]), []);
     deepEqual(galera(["synced/2,old", "synced/2,old", "blank"]), []);
@@ -220,8 +223,8 @@ describe("a rollout with a canary", () => {
             after: (observed: Seen, step: ReturnType<typeof planGalera>[number]) => Seen,
           ) => {
             const run = (observed: Seen): [Seen, string[]] => {
-              const back = deferredByCanary(names, observed);
-              const steps = plan(maskDeferredChanges(back, observed as Record<string, never>) as Seen).filter(
+              const back = membersWaitingForCanary(names, observed);
+              const steps = plan(hideChangesWaitingForCanary(back, observed as Record<string, never>) as Seen).filter(
                 ({ on }) => on.length > 0,
               );
               return [
@@ -435,7 +438,9 @@ describe("a rollout with maxUnavailable", () => {
                   ok(away.length <= allowed);
                   equal(new Set(away.map(shardOf)).size, away.length, `${away.join()} are away`);
                   const primaries = Object.entries(now)
-                    .filter(([, status]) => isClustered(status) && (status as Status & { slots: string }).slots !== "")
+                    .filter(
+                      ([, status]) => hasJoinedCluster(status) && (status as Status & { slots: string }).slots !== "",
+                    )
                     .map(([name]) => name);
                   const gone = primaries.filter((name) => away.includes(name));
                   if (replicas > 0) deepEqual(gone, []);

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { Cloud, Server as NovaServer } from "../../provider/cloud/nova";
+import type { NovaClient, Server as NovaServer } from "../../provider/cloud/nova";
 import { datastoreByName } from "../../provider/datastores";
 import { whyNeeded } from "./members";
 import type { Resource, Server, World } from "./world";
@@ -83,7 +83,7 @@ function serverOf(world: World, id: string): Server {
 }
 
 /** Nova, as the provider uses it. Every action finishes at once, and an image's ID is its name. */
-export class Nova implements Cloud {
+export class Nova implements NovaClient {
   constructor(private readonly world: World) {}
 
   async server(id: string): Promise<NovaServer> {

@@ -3,7 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { derivePublicKey } from "../../components/keys";
 import { splitCertificates } from "../../provider/security/bundle";
-import { isSameKey } from "../../provider/security/sshKeys";
+import { isSamePublicKey } from "../../provider/security/sshKeys";
 import { configurationFor, stateOf } from "./members";
 import { models } from "./models";
 import { declarationOf, membersOf, privateKeyOf, type Program } from "./programs";
@@ -70,7 +70,7 @@ export function differences(stack: Stack, program: Program): string[] {
   const problems = unmet([
     ["the status output", status, "ready"],
     ["the list of CAs in the caCertificate output", certificates.map(nameOf), program.authorities],
-    ["the key pair's match", Object.values(world.keyPairs).map((key) => isSameKey(key, publicKey)), [true]],
+    ["the key pair's match", Object.values(world.keyPairs).map((key) => isSamePublicKey(key, publicKey)), [true]],
     ...members.flatMap((name) => memberExpectations(world, program, name, { certificates, publicKey })),
   ]);
   if (problems.length > 0 || program.state === "stopped") return problems;
@@ -118,7 +118,7 @@ function memberExpectations(
   const expectations: Expectation[] = [
     ["flavor", server.flavor, program.flavor],
     ["image", server.image, program.image],
-    ["match of each authorized key", keys.map((key) => isSameKey(key, publicKey)), [true]],
+    ["match of each authorized key", keys.map((key) => isSamePublicKey(key, publicKey)), [true]],
     ["version", self.release ?? self.version, options.version],
     ["process", self.is, isStopped ? "down" : "up"],
     ["stop marker", Boolean(self.held), isStopped],

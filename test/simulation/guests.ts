@@ -1,6 +1,6 @@
 import type { MemberStatus } from "../../provider/member/status";
 import { describeSteps, type Step } from "../../provider/planning/step";
-import { isSameKey } from "../../provider/security/sshKeys";
+import { isSamePublicKey } from "../../provider/security/sshKeys";
 import { answer } from "../support/machine";
 import { hostKeyOf } from "./cloud";
 import { applyStep, observe, partialSteps } from "./members";
@@ -20,7 +20,7 @@ export class Guests {
   connect(address: string, keys: string[]): { hostKey: string; accepted: number } {
     const [id, server] = this.serverAt(address);
     const lines = server.authorizedKeys.split("\n");
-    const accepted = keys.findIndex((key) => lines.some((line) => isSameKey(line, key)));
+    const accepted = keys.findIndex((key) => lines.some((line) => isSamePublicKey(line, key)));
     return { hostKey: hostKeyOf(id, server), accepted };
   }
 

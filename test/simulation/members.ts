@@ -2,9 +2,9 @@ import { majorVersionOf } from "../../provider/datastores/vertica/upgradePaths";
 import type { MemberStatus, CommonHostStatus } from "../../provider/member/status";
 import type { Step } from "../../provider/planning/step";
 import { memberNamesOf } from "../../provider/planning/spec";
-import { defaultAuthorities } from "../../provider/security/authorities";
+import { defaultCaNames } from "../../provider/security/authorities";
 import {
-  authoritiesAfterStage,
+  authoritiesForRotationStage,
   trustBundleOf,
   splitCertificates,
   certificateStatusOf,
@@ -88,12 +88,12 @@ function observeCertificates(world: World, { spec, authority }: Desired, name: s
   const loaded = world.datastore === "galera" ? (world.processes[name]?.loaded ?? []) : [];
   const dropped = loaded.filter((certificate) => !text.includes(certificate)).map(certificateChecksum);
   const answers = { bundle: text, record: sha256(text), dropped: dropped.join(" ") };
-  return certificateStatusOf(spec.authorities ?? defaultAuthorities, authority, answers);
+  return certificateStatusOf(spec.authorities ?? defaultCaNames, authority, answers);
 }
 
 function observeVertica({ catalog }: World, desired: Desired, self: State, hasPasswords: boolean): State {
   if (self.is !== "up") return self;
-  const { options, authorities = defaultAuthorities } = desired.spec;
+  const { options, authorities = defaultCaNames } = desired.spec;
   const isCertified = catalog.bundle === trustBundleOf(desired.authority) && catalog.addresses === addressesOf(desired);
   const secured = self.secured && hasPasswords && isCertified;
   return {
@@ -174,7 +174,7 @@ function install(world: World, { spec }: Desired, name: string): void {
 
 function configure(world: World, desired: Desired, step: Step, name: string): void {
   const isRejected = rejectsRun(world, desired, name);
-  const authority = authoritiesAfterStage(step.argument, desired.authority, world.files[name]?.bundle ?? "");
+  const authority = authoritiesForRotationStage(step.argument, desired.authority, world.files[name]?.bundle ?? "");
   const file = fileFor(world, { ...desired, authority }, name);
   world.files[name] = file;
   const process = world.processes[name];

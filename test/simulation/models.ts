@@ -1,5 +1,5 @@
 import { selectSeeds } from "../../provider/datastores/cassandra/seeds";
-import { groupOf, roleOf } from "../../provider/datastores/mongodb/roles";
+import { memberGroupNameOf, roleOf } from "../../provider/datastores/mongodb/roles";
 import type { MemberStatus } from "../../provider/member/status";
 import type { Step } from "../../provider/planning/step";
 import type { Member } from "../../provider/planning/spec";
@@ -84,9 +84,11 @@ const mongodbModel: Model<MongoDbState> = {
   during: mongodbCuts.during,
   isListed: (state, name) => {
     const views = Object.values(state).flatMap((self) => (self.is === "up" ? [self] : []));
-    const isShard = groupOf(name) in (mongodb.shardingIn(state)?.shards ?? {});
+    const isShard = memberGroupNameOf(name) in (mongodb.shardingIn(state)?.shards ?? {});
     const isInSet = views.some(({ voters, others }) => [...voters, ...others].includes(name));
-    const hasOthers = Object.entries(state).some(([other, { is }]) => groupOf(other) === groupOf(name) && is === "up");
+    const hasOthers = Object.entries(state).some(
+      ([other, { is }]) => memberGroupNameOf(other) === memberGroupNameOf(name) && is === "up",
+    );
     return isShard && (isInSet || !hasOthers);
   },
   problems: (state, members) => [
@@ -102,7 +104,7 @@ const mongodbModel: Model<MongoDbState> = {
     fixed: [restartTrigger, configuration[roleOf(name)] ?? {}],
     live: undefined,
   }),
-  accounts: (name) => (roleOf(name) === "router" ? undefined : groupOf(name)),
+  accounts: (name) => (roleOf(name) === "router" ? undefined : memberGroupNameOf(name)),
 };
 
 const verticaModel: Model<vertica.Seen> = {

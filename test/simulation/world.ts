@@ -1,4 +1,4 @@
-import type { Authority } from "../../provider/document/inputs";
+import type { CertificateAuthority } from "../../provider/document/inputs";
 import type { MemberStatus } from "../../provider/member/status";
 import type { ClusterSpec } from "../../provider/planning/spec";
 
@@ -70,7 +70,7 @@ export interface Process extends Configuration {
 export interface Desired {
   spec: ClusterSpec<Options>;
   passwords: string[];
-  authority: Authority;
+  authority: CertificateAuthority;
 }
 
 export interface Options {

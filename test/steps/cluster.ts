@@ -5,7 +5,7 @@ import { down, reserve, upWithoutOpenStack } from "../../devcloud";
 import type { BareGuest, BareGuests } from "../../devcloud/bare";
 import type { RawProperties } from "../../provider/document/changes";
 import type { Outputs } from "../../provider/document/inputs";
-import { connect } from "../../provider/guest/ssh";
+import { connectToGuest } from "../../provider/guest/ssh";
 import * as lifecycle from "../../provider/lifecycle";
 import { rootOnly, until } from "../devcloud/cloud";
 import { Writer, type Database } from "../harness/writer";
@@ -131,7 +131,12 @@ export class Cluster {
 
   /** Runs a shell command as root on a member, and returns its output. */
   async runOn(name: string, command: string, input?: string): Promise<string> {
-    const { guest, close } = await connect(this.guests.get(name)!, { run: "", access, secrets: [], log: console.log });
+    const { guest, close } = await connectToGuest(this.guests.get(name)!, {
+      run: "",
+      access,
+      secrets: [],
+      log: console.log,
+    });
     return (await guest.probe(command, input).finally(close)).trim();
   }
 

@@ -1,7 +1,7 @@
 import { equal, match } from "node:assert/strict";
 import type { MongoClient } from "mongodb";
 import { serveMongoDb } from "../../devcloud";
-import { hasVolume } from "../../provider/datastores/mongodb/roles";
+import { memberHasDataVolume } from "../../provider/datastores/mongodb/roles";
 import { Client, driverOf } from "../harness/mongodb/client";
 import { absent, Cluster } from "./cluster";
 
@@ -13,7 +13,7 @@ describe("MongoDB's steps on real servers", function () {
   const cluster = new Cluster(this, {
     datastore: "mongodb",
     port: 27017,
-    hasVolume,
+    hasVolume: memberHasDataVolume,
     async options() {
       const { source, key } = await serveMongoDb("8.0", console.log);
       return { version: "8.0", packages: { source: `deb ${source}`, key }, configuration: { shard } };

@@ -1,14 +1,14 @@
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
-import type { FeedCommand, FollowCommand } from "../../provider/guest/commands";
-import type { Session } from "../../provider/guest/session";
+import type { RunWithStreamedInput, RunWithStreamedOutput } from "../../provider/guest/commands";
+import type { SshSessionSettings } from "../../provider/guest/session";
 import * as ssh from "../../provider/guest/ssh";
 import type { Guest } from "../../provider/guest/guest";
 import { galera } from "../../provider/datastores/galera";
 import type { Options } from "../../provider/datastores/galera/options";
 import type { Status } from "../../provider/datastores/galera/status";
 import { CommandFailed, TimedOut, WrongHostKey } from "../../provider/errors";
-import { isSameKey } from "../../provider/security/sshKeys";
+import { isSamePublicKey } from "../../provider/security/sshKeys";
 import { memberNamesOf } from "../../provider/planning/spec";
 import { after, type Seen } from "../provider/datastores/galera/model";
 import { answer, type Told } from "./machine";
@@ -56,7 +56,7 @@ export class Fleet {
   /** The state of the newest connection to each member. */
   private readonly links: Record<string, { dropped: boolean }> = {};
   private readonly real = {
-    connect: ssh.connect,
+    connectToGuest: ssh.connectToGuest,
     connectBastion: ssh.connectBastion,
     observe: galera.observe,
     steps: { ...galera.actions.handlers },
@@ -65,8 +65,8 @@ export class Fleet {
 
   constructor(public seen: Seen) {
     Object.assign(ssh, {
-      connect: (target: ssh.SshTarget, session: Session) => this.connect(target, session),
-      connectBastion: async (target: ssh.SshTarget): Promise<ssh.Bastion> => ({
+      connectToGuest: (target: ssh.SshTarget, session: SshSessionSettings) => this.connect(target, session),
+      connectBastion: async (target: ssh.SshTarget): Promise<ssh.BastionConnection> => ({
         fingerprint: this.shown(target),
         byFormer: this.bastionByFormer,
         tunnel: () => Promise.reject(new Error("nobody goes through")),
@@ -108,8 +108,8 @@ export class Fleet {
 
   /** Restores the real implementations. */
   end(): void {
-    const { connect, connectBastion } = this.real;
-    Object.assign(ssh, { connect, connectBastion });
+    const { connectToGuest, connectBastion } = this.real;
+    Object.assign(ssh, { connectToGuest, connectBastion });
     galera.observe = this.real.observe;
     Object.assign(galera.actions.handlers, this.real.steps);
     console.log = this.real.log;
@@ -124,16 +124,16 @@ export class Fleet {
   }
 
   /** Returns the index of the session key that the guest accepts; 0 is the current key. */
-  private async letIn(name: string, { access, former = [] }: Session): Promise<number> {
+  private async letIn(name: string, { access, former = [] }: SshSessionSettings): Promise<number> {
     const file = this.authorized[name];
     if (file === undefined) return 0;
     const halves = await Promise.all([access.privateKey, ...former].map(ssh.toPublicKey));
-    const found = halves.findIndex((half) => file.split("\n").some((line) => isSameKey(line, half)));
+    const found = halves.findIndex((half) => file.split("\n").some((line) => isSamePublicKey(line, half)));
     if (found < 0) throw new TimedOut(`SSH to ${name}`, 20, "All configured authentication methods failed");
     return found;
   }
 
-  private async connect(target: ssh.SshTarget, session: Session): Promise<ssh.Connection> {
+  private async connect(target: ssh.SshTarget, session: SshSessionSettings): Promise<ssh.Connection> {
     const { seconds } = session;
     const { name, address } = target;
     this.dialled.push(name);
@@ -154,12 +154,12 @@ export class Fleet {
       if (command.includes("/lease")) this.leases.push(`${name}: ${/'(\w+\/\w+: .*?), on /.exec(command)?.[1]}`);
       return this.answer(name, command);
     };
-    const follow: FollowCommand = async (command, to, until) => {
+    const follow: RunWithStreamedOutput = async (command, to, until) => {
       this.followed.push(`${name}: ${command}`);
       to.write(this.answer(name, command));
       if (command.includes("--follow")) await once(until, "abort");
     };
-    const feed: FeedCommand = async (command, from, to) => {
+    const feed: RunWithStreamedInput = async (command, from, to) => {
       to.write(this.act(name, command, await text(from)));
     };
     const byFormer = (await this.letIn(name, session)) > 0;

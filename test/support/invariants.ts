@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { Refused } from "../../provider/errors";
 import type { MemberStatus } from "../../provider/member/status";
 import { describeSteps as lines, type Step } from "../../provider/planning/step";
-import type { Desired } from "../../provider/planning/spec";
+import type { DesiredClusterState } from "../../provider/planning/spec";
 import { scaled } from "./depth";
 
 type Seen<Status> = Record<string, Status>;
@@ -17,7 +17,7 @@ export interface Change<Status> {
 
 /** The inputs of the property tests: a datastore's planner, and a model of its guests. */
 export interface Model<Status extends MemberStatus> {
-  plan(spec: Desired, observed: Seen<Status>): Step[];
+  plan(spec: DesiredClusterState, observed: Seen<Status>): Step[];
   /** Random changes. If the datastore has a `clean` step, some must add members that need it. */
   changes: fc.Arbitrary<Change<Status>>;
   /** Returns the state after a step ran on `on`: all of its members, or those reached before an interruption. */

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Refused } from "../../provider/errors";
 import { describeSteps as lines, type Step } from "../../provider/planning/step";
-import type { RunState, Desired } from "../../provider/planning/spec";
+import type { RunState, DesiredClusterState } from "../../provider/planning/spec";
 import { under } from "./cluster";
 import { golden } from "./goldens";
 
@@ -12,14 +12,14 @@ type Question = Record<string, string[]>;
 
 /** The parts of a datastore that the golden tests use. */
 interface Planner<Status> {
-  plan(spec: Desired, observed: Seen<Status>): Step[];
+  plan(spec: DesiredClusterState, observed: Seen<Status>): Step[];
   actions: { handlers: object };
 }
 
 /** Returns the lines of a plan, or the refusal. */
 export function answerOf<Status>(
   { plan }: Pick<Planner<Status>, "plan">,
-  spec: Desired,
+  spec: DesiredClusterState,
   observed: Seen<Status>,
 ): string[] {
   try {
@@ -78,7 +78,7 @@ const questionIn = (text: string): Question =>
   );
 
 /** Builds the desired state from the keys that all datastores share. */
-const wantedBy = (question: Question, members: string[]): Desired => {
+const wantedBy = (question: Question, members: string[]): DesiredClusterState => {
   const { forget, replace, resize, rebuild, authorities, recovery, state, maxUnavailable, vendor, version } = question;
   return {
     members,

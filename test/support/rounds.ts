@@ -1,18 +1,18 @@
 import { describeSteps, type Step } from "../../provider/planning/step";
-import type { Desired } from "../../provider/planning/spec";
+import type { DesiredClusterState } from "../../provider/planning/spec";
 
 /** The maximum number of plans in one run. */
 const most = 3;
 
 interface Loop<Seen> {
-  plan(spec: Desired, observed: Seen): Step[];
+  plan(spec: DesiredClusterState, observed: Seen): Step[];
   after(observed: Seen, step: Step, wanted: string[]): Seen;
 }
 
 /** Returns all steps of one run, which plans again until nothing is left to do. */
 export const runBy =
   <Seen>({ plan, after }: Loop<Seen>) =>
-  (spec: Desired, observed: Seen): Step[] => {
+  (spec: DesiredClusterState, observed: Seen): Step[] => {
     const steps: Step[] = [];
     let now = observed;
     for (let round = 0; round <= most; round++) {

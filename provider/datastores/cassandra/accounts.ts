@@ -1,17 +1,17 @@
-import type { Authority } from "../../document/inputs";
-import { eventually } from "../../eventually";
+import type { CertificateAuthority } from "../../document/inputs";
+import { waitUntil } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import type { Member } from "../../planning/spec";
-import { providerAccounts } from "./configuration";
+import { deriveManagementLogins } from "./configuration";
 import {
-  findProviderAccount,
+  findWorkingSuperuserLogin,
   executeCql,
   defaultSuperuser,
   canLogIn,
   AuthenticationUnavailable,
   queryCql,
   quoteCqlString,
-  type Account,
+  type RoleCredentials,
   type CassandraContext,
 } from "./cql";
 import { findServingMembers } from "./gates";
@@ -28,7 +28,7 @@ export const adminRoleName = "admin";
  * 3. Drops Cassandra's default superuser.
  * 4. Creates the `admin` role. This comes last, so a successful `admin` login proves that the rest is done.
  */
-export const secure: ActionHandler = async (cluster, member, { argument: replicationFactor }) => {
+export const setUpSuperuserRoles: ActionHandler = async (cluster, member, { argument: replicationFactor }) => {
   const guest = await cluster.guest(member.name);
   const providerAccount = await ensureProviderAccount(guest, member, cluster);
   const { dataCenter } = cluster.spec.options;
@@ -47,8 +47,8 @@ export const secure: ActionHandler = async (cluster, member, { argument: replica
 async function createOrUpdateRole(
   cluster: CassandraContext,
   member: Member,
-  login: Account,
-  { name, password }: Account,
+  login: RoleCredentials,
+  { name, password }: RoleCredentials,
 ): Promise<void> {
   const guest = await cluster.guest(member.name);
   const rows = await queryCql(
@@ -73,10 +73,14 @@ async function createOrUpdateRole(
 }
 
 /** Returns the Cassandra role with which this package logs in. Creates the role or updates its password if needed. */
-async function ensureProviderAccount(guest: Guest, member: Member, cluster: CassandraContext): Promise<Account> {
+async function ensureProviderAccount(
+  guest: Guest,
+  member: Member,
+  cluster: CassandraContext,
+): Promise<RoleCredentials> {
   const { authority } = cluster;
   const current = await waitForAdminLogin(guest, member, authority);
-  const desired = providerAccounts(authority)[0]!;
+  const desired = deriveManagementLogins(authority)[0]!;
   if (current.password !== desired.password) await createOrUpdateRole(cluster, member, current, desired);
   return desired;
 }
@@ -88,15 +92,19 @@ const superuserSetupSeconds = 60;
  * Waits until a superuser can log in to a member, and returns the credentials that worked. It tries this package's own
  * role first, then Cassandra's default superuser.
  */
-export async function waitForAdminLogin(guest: Guest, member: Member, authority: Authority): Promise<Account> {
-  let account: Account | undefined;
-  await eventually(
+export async function waitForAdminLogin(
+  guest: Guest,
+  member: Member,
+  authority: CertificateAuthority,
+): Promise<RoleCredentials> {
+  let account: RoleCredentials | undefined;
+  await waitUntil(
     `Cassandra on ${guest.name} to accept an administrator login`,
     { seconds: superuserSetupSeconds, every: 2000, log: guest.log },
     async () => {
       try {
         account =
-          (await findProviderAccount(guest, member, authority)) ??
+          (await findWorkingSuperuserLogin(guest, member, authority)) ??
           ((await canLogIn(guest, member, defaultSuperuser)) ? defaultSuperuser : undefined);
       } catch (error) {
         if (error instanceof AuthenticationUnavailable) return error.message;
@@ -112,7 +120,7 @@ export async function waitForAdminLogin(guest: Guest, member: Member, authority:
 const lockoutMessage = `it rejects the logins of both \`datastores\` (this package's role) and \`cassandra\` (the default superuser). To restore access, log in as one of your own superusers and run \`CREATE ROLE cassandra WITH PASSWORD = 'cassandra' AND SUPERUSER = true AND LOGIN = true\`. Then run \`pulumi up\` again, which recreates this package's roles and drops \`cassandra\``;
 
 interface SystemReplication {
-  providerAccount: Account;
+  providerAccount: RoleCredentials;
   copies: number;
   dataCenter: string;
 }

@@ -1,16 +1,21 @@
-import { commonApprovalRules, disruptive, unrestricted, type ApprovalRules } from "../../planning/approval";
+import {
+  commonApprovalRules,
+  approvalRequiredUnlessResuming,
+  approvalNeverRequired,
+  type ApprovalRules,
+} from "../../planning/approval";
 import type { Action } from "./plan";
 
 /**
  * The approval rule for each Cassandra action. It says whether the action must appear in the preview before it runs.
  */
-export const approval: ApprovalRules<Action> = {
+export const actionApprovalRules: ApprovalRules<Action> = {
   ...commonApprovalRules,
   // A member starts on its own data, as it does at a boot.
-  start: unrestricted,
-  repair: unrestricted,
+  start: approvalNeverRequired,
+  repair: approvalNeverRequired,
   // `nodetool cleanup` drops only the rows of ranges that the member no longer owns.
-  tidy: unrestricted,
-  upgrade: unrestricted,
-  remove: { ...disruptive, coveredBy: ["leave"], affects: "argument" },
+  tidy: approvalNeverRequired,
+  upgrade: approvalNeverRequired,
+  remove: { ...approvalRequiredUnlessResuming, coveredBy: ["leave"], affects: "argument" },
 };

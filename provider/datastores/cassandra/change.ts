@@ -1,8 +1,8 @@
 import { differingKeys } from "../../document/unknowns";
-import { withAssumedVersion } from "../../planning/versions";
+import { fillInMissingVersion } from "../../planning/versions";
 import type { ArgumentChange } from "../datastore";
-import { optionsFileHeader } from "./configuration";
-import { liveSettingArgs } from "./liveSettings";
+import { renderSettingsHashComment } from "./configuration";
+import { nodetoolArgsForSetting } from "./liveSettings";
 import type { Options } from "./options";
 import type { Status } from "./status";
 
@@ -10,12 +10,16 @@ import type { Status } from "./status";
  * Predicts a member's status after the arguments have changed, but before the change is applied. For example, a changed
  * setting marks the member as not configured. Previews use this instead of connecting to the member.
  */
-export function withPendingChange(status: Status, { members, options, passwords }: ArgumentChange<Options>): Status {
+export function statusWithPendingChange(
+  status: Status,
+  { members, options, passwords }: ArgumentChange<Options>,
+): Status {
   if (!("configured" in status)) return status;
   const settings = options ? describeChangedSettings(options.was, options.wanted) : [];
-  const needsRestart = options !== undefined && optionsFileHeader(options.was) !== optionsFileHeader(options.wanted);
+  const needsRestart =
+    options !== undefined && renderSettingsHashComment(options.was) !== renderSettingsHashComment(options.wanted);
   return {
-    ...withAssumedVersion(status, options?.was),
+    ...fillInMissingVersion(status, options?.was),
     ...((members || settings.length > 0) && { configured: false }),
     ...(settings.length > 0 && { settings: settings.join(", ") }),
     ...(status.is === "up" && needsRestart && { current: false }),
@@ -34,4 +38,4 @@ const describeChangedSettings = (previous: Options, desired: Options): string[] 
 ];
 
 const isLive = (key: string, ...options: Options[]): boolean =>
-  options.every(({ configuration }) => liveSettingArgs(key, configuration[key]));
+  options.every(({ configuration }) => nodetoolArgsForSetting(key, configuration[key]));

@@ -1,30 +1,30 @@
 import { createHash, hkdfSync } from "node:crypto";
-import type { Authority } from "../../document/inputs";
+import type { CertificateAuthority } from "../../document/inputs";
 import { mountPoint } from "../../guest/volume";
 import type { Member, ClusterSpec } from "../../planning/spec";
 import { trustBundleOf, listAuthorities } from "../../security/bundle";
-import { liveSettingArgs } from "./liveSettings";
+import { nodetoolArgsForSetting } from "./liveSettings";
 import type { Options } from "./options";
 
 /** The server's Debian package name and display name. The installed version is read from this package. */
 export const serverPackage = { name: "cassandra", title: "Cassandra" };
-export const packages = [serverPackage.name, "xfsprogs"];
+export const requiredAptPackages = [serverPackage.name, "xfsprogs"];
 export const clientPort = 9042;
 /** The port for traffic between members. It accepts only TLS. */
 export const internodePort = 7000;
 /** The name of Cassandra's data directory, which is at the root of the data volume. */
-export const dataDirectory = "cassandra";
-export const dataPath = `${mountPoint}/${dataDirectory}`;
+export const dataDirectoryName = "cassandra";
+export const dataPath = `${mountPoint}/${dataDirectoryName}`;
 export const configDirectory = "/etc/datastores/cassandra";
-export const optionsFile = `${configDirectory}/cassandra.yaml`;
-export const rackFile = `${configDirectory}/rack.properties`;
-export const authorityFile = `${configDirectory}/ca.pem`;
+export const cassandraYamlPath = `${configDirectory}/cassandra.yaml`;
+export const rackPropertiesFile = `${configDirectory}/rack.properties`;
+export const caCertificateFile = `${configDirectory}/ca.pem`;
 /** The member's private key and certificate in one PEM file, which is the form that Cassandra reads. */
 export const keystoreFile = `${configDirectory}/identity.pem`;
 /** The heartbeat file, in which Cassandra records when it last ran. It is stored with the data that it describes. */
 export const heartbeatFile = `${dataPath}/heartbeat`;
 /** The copy of cassandra.yaml that is made each time the server starts. */
-export const runningOptionsFile = "/run/datastores/options";
+export const startupYamlCopyPath = "/run/datastores/options";
 
 export const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
@@ -32,7 +32,7 @@ export const sha256 = (text: string): string => createHash("sha256").update(text
  * Returns the credentials with which this package may log in to Cassandra. There is one password for each trusted CA,
  * and the password of the signing CA comes first. Each is derived from the CA's private key, which no member has.
  */
-export const providerAccounts = (authority: Authority): { name: string; password: string }[] =>
+export const deriveManagementLogins = (authority: CertificateAuthority): { name: string; password: string }[] =>
   listAuthorities(authority)
     .filter(({ key }) => key !== "")
     .map(({ key }) => ({
@@ -41,13 +41,13 @@ export const providerAccounts = (authority: Authority): { name: string; password
     }));
 
 /** Returns a member's rack. It depends only on the number in the member's name, so it never changes. */
-export const rackOf = ({ racks }: Pick<Options, "racks">, name: string): string =>
+export const rackOfMember = ({ racks }: Pick<Options, "racks">, name: string): string =>
   racks[(Number(/-(\d+)$/.exec(name)![1]) - 1) % racks.length]!;
 
 /** Returns a hash of the options whose change needs a restart, including `restartTrigger` and `upgradeTrigger`. */
 function hashStartupSettings(options: Options): string {
   const { configuration, heap, numTokens, dataCenter, restartTrigger = "", upgradeTrigger } = options;
-  const startupSettings = Object.entries(configuration).filter(([key, value]) => !liveSettingArgs(key, value));
+  const startupSettings = Object.entries(configuration).filter(([key, value]) => !nodetoolArgsForSetting(key, value));
   const triggers = [restartTrigger, upgradeTrigger || undefined].filter((each) => each !== undefined);
   return sha256(JSON.stringify([startupSettings.sort(), heap, numTokens, dataCenter, ...triggers]));
 }
@@ -56,20 +56,20 @@ function hashStartupSettings(options: Options): string {
  * Returns the first line of cassandra.yaml: a comment with a hash of the settings that apply only at startup. A server
  * needs a restart if it was started with a different hash.
  */
-export const optionsFileHeader = (options: Options): string => `# settings ${hashStartupSettings(options)}`;
+export const renderSettingsHashComment = (options: Options): string => `# settings ${hashStartupSettings(options)}`;
 
 /** The TLS files for both internode and client connections. */
 const tls = {
   ssl_context_factory: { class_name: "org.apache.cassandra.security.PEMBasedSslContextFactory" },
   keystore: keystoreFile,
-  truststore: authorityFile,
+  truststore: caCertificateFile,
 };
 
 /** Returns the contents of cassandra.yaml for one member. */
 export function renderCassandraYaml(
   spec: ClusterSpec<Options>,
   self: Member,
-  authority: Pick<Authority, "certificate" | "trusted">,
+  authority: Pick<CertificateAuthority, "certificate" | "trusted">,
   seeds: Member[],
 ): string {
   const { owner, options } = spec;
@@ -113,7 +113,7 @@ export function renderCassandraYaml(
   };
   const lines = Object.entries(settings).map(([key, value]) => `${key}: ${JSON.stringify(value)}\n`);
   return [
-    `${optionsFileHeader(options)}\n# Certificates of the authority ${sha256(trustBundleOf(authority))}\n`,
+    `${renderSettingsHashComment(options)}\n# Certificates of the authority ${sha256(trustBundleOf(authority))}\n`,
     ...lines,
   ].join("");
 }
@@ -121,11 +121,11 @@ export function renderCassandraYaml(
 /**
  * Parses the single-line settings of a cassandra.yaml. Values may be unquoted, because users may have edited the file.
  */
-export const parseSettings = (text: string): Record<string, string> =>
+export const parseCassandraYaml = (text: string): Record<string, string> =>
   Object.fromEntries(
     [...text.matchAll(/^(\w+): *(.*?) *$/gm)].map(([, key = "", value = ""]) => [key, value.replace(/^"(.*)"$/, "$1")]),
   );
 
 /** Returns the file that sets a member's data center and rack. Cassandra places a row's replicas in different racks. */
 export const renderRackProperties = (options: Options, name: string): string =>
-  `dc=${options.dataCenter}\nrack=${rackOf(options, name)}\n`;
+  `dc=${options.dataCenter}\nrack=${rackOfMember(options, name)}\n`;

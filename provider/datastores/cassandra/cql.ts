@@ -1,21 +1,21 @@
-import type { Authority } from "../../document/inputs";
+import type { CertificateAuthority } from "../../document/inputs";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import type { RunContext } from "../../member/runContext";
 import type { Member } from "../../planning/spec";
-import { providerAccounts, authorityFile, clientPort } from "./configuration";
+import { deriveManagementLogins, caCertificateFile, clientPort } from "./configuration";
 import type { Options } from "./options";
 
 export type CassandraContext = RunContext<Options>;
 
 /** The credentials of a Cassandra role. */
-export interface Account {
+export interface RoleCredentials {
   name: string;
   password: string;
 }
 
 /** The superuser that Cassandra creates in a new ring. Its password is public. */
-export const defaultSuperuser: Account = { name: "cassandra", password: "cassandra" };
+export const defaultSuperuser: RoleCredentials = { name: "cassandra", password: "cassandra" };
 
 /** Quotes a string as a CQL literal. */
 export const quoteCqlString = (value: string): string => `'${value.replaceAll("'", "''")}'`;
@@ -29,14 +29,14 @@ type MemberAddress = Pick<Member, "address">;
 export const cqlshScript = ({ address }: MemberAddress): string =>
   sh`set -o pipefail; umask 077; mkdir -p /run/datastores; files=$(mktemp -d -p /run/datastores); trap 'rm -rf "$files"' EXIT
 while IFS= read -r line && [ "$line" != --- ]; do echo "$line"; done >"$files/credentials"
-printf '[auth_provider]\nmodule = cassandra.auth\nclassname = PlainTextAuthProvider\n[ssl]\ncertfile = %s\nvalidate = true\n' ${authorityFile} >"$files/cqlshrc"
+printf '[auth_provider]\nmodule = cassandra.auth\nclassname = PlainTextAuthProvider\n[ssl]\ncertfile = %s\nvalidate = true\n' ${caCertificateFile} >"$files/cqlshrc"
 HOME=$files cqlsh --ssl --cqlshrc "$files/cqlshrc" --credentials "$files/credentials" --no-color --connect-timeout 20 --request-timeout 60 ${address} ${clientPort}`;
 
 /**
  * Formats credentials for the standard input of `cqlshScript`. Throws if the password has a line break or surrounding
  * whitespace, because the credentials file of `cqlsh` cannot hold those.
  */
-export function cqlshCredentials({ name, password }: Account): string {
+export function cqlshCredentials({ name, password }: RoleCredentials): string {
   if (/[\r\n]/.test(password) || password.trim() !== password)
     throw new Error(
       "`password` must be a single line without leading or trailing whitespace, because cqlsh reads it from a file. Choose another password",
@@ -44,15 +44,23 @@ export function cqlshCredentials({ name, password }: Account): string {
   return `[PlainTextAuthProvider]\nusername = ${name}\npassword = ${password}\n---\n`;
 }
 
-const cqlshInput = (login: Account, statements: string): string => `${cqlshCredentials(login)}${statements}\n`;
+const cqlshInput = (login: RoleCredentials, statements: string): string => `${cqlshCredentials(login)}${statements}\n`;
 
 /** Runs read-only CQL statements on a member, and returns their output. */
-export const queryCql = (guest: Guest, member: MemberAddress, login: Account, statements: string): Promise<string> =>
-  guest.probe(cqlshScript(member), cqlshInput(login, statements));
+export const queryCql = (
+  guest: Guest,
+  member: MemberAddress,
+  login: RoleCredentials,
+  statements: string,
+): Promise<string> => guest.probe(cqlshScript(member), cqlshInput(login, statements));
 
 /** Runs CQL statements that may change data or schema. The caller must hold the lease, the lock on the cluster. */
-export const executeCql = (guest: Guest, member: MemberAddress, login: Account, statements: string): Promise<string> =>
-  guest.run(cqlshScript(member), cqlshInput(login, statements));
+export const executeCql = (
+  guest: Guest,
+  member: MemberAddress,
+  login: RoleCredentials,
+  statements: string,
+): Promise<string> => guest.run(cqlshScript(member), cqlshInput(login, statements));
 
 /**
  * The error thrown when a member cannot check passwords, because too many replicas of `system_auth` are down. The roles
@@ -68,7 +76,7 @@ export class AuthenticationUnavailable extends Error {
 }
 
 /** Checks whether a member accepts an account's password. Throws if the member cannot verify it. */
-export async function canLogIn(guest: Guest, member: MemberAddress, account: Account): Promise<boolean> {
+export async function canLogIn(guest: Guest, member: MemberAddress, account: RoleCredentials): Promise<boolean> {
   try {
     await queryCql(guest, member, account, "SELECT key FROM system.local;");
     return true;
@@ -85,11 +93,11 @@ export async function canLogIn(guest: Guest, member: MemberAddress, account: Acc
  * Tries to log in to a member with each password that this package's own role may have. Returns the first credentials
  * that work, or undefined if none do.
  */
-export async function findProviderAccount(
+export async function findWorkingSuperuserLogin(
   guest: Guest,
   member: MemberAddress,
-  authority: Authority,
-): Promise<Account | undefined> {
-  for (const account of providerAccounts(authority)) if (await canLogIn(guest, member, account)) return account;
+  authority: CertificateAuthority,
+): Promise<RoleCredentials | undefined> {
+  for (const account of deriveManagementLogins(authority)) if (await canLogIn(guest, member, account)) return account;
   return undefined;
 }

@@ -1,5 +1,5 @@
 import { Refused } from "../../errors";
-import { eventually } from "../../eventually";
+import { waitUntil } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { isUnitConfirmedStopped, readUnitState } from "../../guest/unit";
@@ -7,9 +7,9 @@ import { allMemberNames } from "../../member/runContext";
 import { recreateMemberAdvice } from "../../planning/versions";
 import { heartbeatFile, clientPort } from "./configuration";
 import type { CassandraContext } from "./cql";
-import { readRing, countVersions, type ClusterInfo } from "./nodetool";
-import { isJoining, waitForStreams } from "./streams";
-import { unit } from "./unit";
+import { readRing, countSchemaAndMajorVersions, type ClusterInfo } from "./nodetool";
+import { isJoiningRing, waitForStreams } from "./streams";
+import { systemdUnitName } from "./unit";
 
 /** The timeout for operations that stream no data, such as waiting for the ring or stopping a server. */
 export const startTimeoutSeconds = 300;
@@ -20,7 +20,8 @@ type Ring = ClusterInfo["ring"];
 async function readNamedRing(cluster: CassandraContext, name: string): Promise<Ring | undefined> {
   const ring = await cluster.guest(name).then(readRing, () => undefined);
   return (
-    ring && Object.fromEntries(Object.entries(ring).map(([address, node]) => [memberNameAt(cluster, address), node]))
+    ring &&
+    Object.fromEntries(Object.entries(ring).map(([address, node]) => [memberNameByAddress(cluster, address), node]))
   );
 }
 
@@ -28,7 +29,11 @@ async function readNamedRing(cluster: CassandraContext, name: string): Promise<R
  * Asks each member in `others` for the `nodetool status` code, such as `UN`, of the member `name`. Returns the codes
  * from the members that list it. Throws if a member does not respond, because `name` might still own data.
  */
-export async function statusCodesSeenBy(cluster: CassandraContext, others: string[], name: string): Promise<string[]> {
+export async function readNodeStatusFromPeers(
+  cluster: CassandraContext,
+  others: string[],
+  name: string,
+): Promise<string[]> {
   const rings = await Promise.all(others.map((other) => readNamedRing(cluster, other)));
   const unresponsive = others.filter((_, index) => !rings[index]);
   if (unresponsive.length > 0)
@@ -39,7 +44,7 @@ export async function statusCodesSeenBy(cluster: CassandraContext, others: strin
 }
 
 /** Returns the name of the member with this address, or the address itself if no member has it. */
-export const memberNameAt = ({ spec, leaving }: CassandraContext, address: string): string =>
+export const memberNameByAddress = ({ spec, leaving }: CassandraContext, address: string): string =>
   [...spec.members, ...leaving].find((member) => member.address === address)?.name ?? address;
 
 /** Returns the members that report their own state as normal and are not still joining. */
@@ -49,7 +54,7 @@ export async function findServingMembers(
 ): Promise<string[]> {
   const isMemberServing = async (name: string) =>
     (await readNamedRing(cluster, name))?.[name]?.letters.endsWith("N") &&
-    !(await isJoining(await cluster.guest(name)));
+    !(await isJoiningRing(await cluster.guest(name)));
   const answers = await Promise.all(candidates.map(isMemberServing));
   return candidates.filter((_, index) => answers[index]);
 }
@@ -58,16 +63,16 @@ export async function findServingMembers(
  * Returns the members among `names` that do not listen on the client port. A starting server appears as up in the ring
  * several seconds before it listens.
  */
-export async function findClosedToClients(cluster: CassandraContext, names: string[]): Promise<string[]> {
+export async function findMembersWithClosedCqlPort(cluster: CassandraContext, names: string[]): Promise<string[]> {
   const probeClientPort = (guest: Guest) => guest.probe(`ss -Hltn 'sport = :${clientPort}'`);
   const answers = await Promise.all(names.map((name) => cluster.guest(name).then(probeClientPort, () => "")));
   return names.filter((_, index) => answers[index] === "");
 }
 
 /** Returns the serving members that also listen for clients. A drained server still lists itself as normal. */
-export async function findListeningMembers(cluster: CassandraContext): Promise<string[]> {
+export async function findMembersAcceptingClients(cluster: CassandraContext): Promise<string[]> {
   const servingNames = await findServingMembers(cluster);
-  const closed = await findClosedToClients(cluster, servingNames);
+  const closed = await findMembersWithClosedCqlPort(cluster, servingNames);
   return servingNames.filter((name) => !closed.includes(name));
 }
 
@@ -87,12 +92,12 @@ export async function waitForHealthyRing(
   { except = [], idle = false }: { except?: string[]; idle?: boolean } = {},
 ): Promise<void> {
   if (idle) await Promise.all(members.map((name) => cluster.guest(name).then(waitForStreams)));
-  await eventually(
+  await waitUntil(
     `${members.join(", ")} to form a healthy ring`,
     { seconds: startTimeoutSeconds, steady: 2, every: 2000, log: observer.log },
     async () => {
       await throwIfServerExited(observer);
-      const closed = await findClosedToClients(cluster, members);
+      const closed = await findMembersWithClosedCqlPort(cluster, members);
       if (closed.length > 0) return `the client port is closed on ${closed.join(", ")}`;
       const answers = await Promise.all(
         members.map(async (name) => [name, await readNamedRing(cluster, name)] as const),
@@ -101,7 +106,7 @@ export async function waitForHealthyRing(
       if (mismatches.length > 0) return mismatches.join("; ");
       if (except.length > 0) return true;
       // Each major version has different system tables, and therefore its own schema version.
-      const { schemas, majors } = await countVersions(observer);
+      const { schemas, majors } = await countSchemaAndMajorVersions(observer);
       return (schemas > 0 && schemas <= Math.max(majors, 1)) || `the ring has ${schemas} schema versions`;
     },
   );
@@ -132,9 +137,9 @@ export function describeRingView(name: string, others: [who: string, as: { lette
 
 /** Throws if a member's server has exited. The error quotes the last errors in its journal. */
 export async function throwIfServerExited(guest: Guest): Promise<void> {
-  if (!isUnitConfirmedStopped(await readUnitState(guest, unit))) return;
+  if (!isUnitConfirmedStopped(await readUnitState(guest, systemdUnitName))) return;
   const log = await guest.probe(
-    sh`journalctl -q -o cat -n 400 -u ${unit} | grep -E 'ERROR|Exception|not started' | tail -n 3 || true`,
+    sh`journalctl -q -o cat -n 400 -u ${systemdUnitName} | grep -E 'ERROR|Exception|not started' | tail -n 3 || true`,
   );
   if (log.includes("gc_grace_seconds"))
     throw new Refused(
@@ -143,6 +148,6 @@ export async function throwIfServerExited(guest: Guest): Promise<void> {
       `if other members kept running, replace this member: ${recreateMemberAdvice}. Only if all members went down together, run \`sudo rm ${heartbeatFile}\` on each of them, then run \`pulumi up\` again`,
     );
   throw new Error(
-    `Cassandra on ${guest.name} exited: ${log.trim() || "its journal shows no error"}. Check \`sudo journalctl -u ${unit}\` there, fix the cause, and run \`pulumi up\` again`,
+    `Cassandra on ${guest.name} exited: ${log.trim() || "its journal shows no error"}. Check \`sudo journalctl -u ${systemdUnitName}\` there, fix the cause, and run \`pulumi up\` again`,
   );
 }

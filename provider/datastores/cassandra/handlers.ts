@@ -2,17 +2,24 @@ import { observeDataVolume } from "../../guest/volume";
 import { moveOldDataAside } from "../../member/dataDirectory";
 import { mountDataVolume } from "../../member/prepare";
 import { memberNamesOf } from "../../planning/spec";
-import { secure } from "./accounts";
+import { setUpSuperuserRoles } from "./accounts";
 import { dataPath } from "./configuration";
 import { waitForHealthyRing } from "./gates";
-import { join } from "./join";
-import { hold, leave } from "./leave";
-import { cleanupMarkerFile } from "./observe";
+import { joinRing } from "./join";
+import { stopAndKeepStopped, decommissionAndStop } from "./leave";
+import { cleanupNeededFlagFile } from "./observe";
 import type { Action } from "./plan";
-import { configure, install, type ActionHandler } from "./prepare";
-import { rebuild, resize, restart } from "./restart";
-import { bootstrap, markAsMember, start } from "./start";
-import { runFullRepair, runCleanup, remove, repair, tidy, upgrade } from "./nodetoolJobs";
+import { configureMember, installCassandra, type ActionHandler } from "./prepare";
+import { rebuildMemberServer, resizeMemberServer, restartMember } from "./restart";
+import { bootstrapRing, markMemberAsJoined, startMember } from "./start";
+import {
+  runFullRepair,
+  runCleanup,
+  removeDeadNode,
+  repairMember,
+  cleanUpAfterJoins,
+  upgradeSstables,
+} from "./nodetoolJobs";
 
 /** Waits until all members form a healthy ring. Then records on this member's volume that it has joined the ring. */
 const verify: ActionHandler = async (cluster, member) => {
@@ -25,27 +32,27 @@ const verify: ActionHandler = async (cluster, member) => {
     await runCleanup(guest);
     await runFullRepair(guest);
   }
-  await markAsMember(cluster, member);
+  await markMemberAsJoined(cluster, member);
 };
 
 /** The function that performs each kind of plan step, keyed by action name. */
-export const handlers: Record<Action, ActionHandler> = {
-  install,
+export const handlersByAction: Record<Action, ActionHandler> = {
+  install: installCassandra,
   mount: mountDataVolume,
-  configure,
-  bootstrap,
-  secure,
-  start,
-  clean: (cluster, member) => moveOldDataAside(cluster, member, dataPath, [cleanupMarkerFile]),
-  repair,
-  join,
-  remove,
-  tidy,
-  restart,
-  resize,
-  rebuild,
-  leave,
-  hold,
-  upgrade,
+  configure: configureMember,
+  bootstrap: bootstrapRing,
+  secure: setUpSuperuserRoles,
+  start: startMember,
+  clean: (cluster, member) => moveOldDataAside(cluster, member, dataPath, [cleanupNeededFlagFile]),
+  repair: repairMember,
+  join: joinRing,
+  remove: removeDeadNode,
+  tidy: cleanUpAfterJoins,
+  restart: restartMember,
+  resize: resizeMemberServer,
+  rebuild: rebuildMemberServer,
+  leave: decommissionAndStop,
+  hold: stopAndKeepStopped,
+  upgrade: upgradeSstables,
   verify,
 };

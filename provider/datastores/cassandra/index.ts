@@ -1,29 +1,29 @@
 import type { Datastore } from "../datastore";
-import { approval } from "./approval";
-import { withPendingChange } from "./change";
-import { unknownSettings } from "./unknownSettings";
+import { actionApprovalRules } from "./approval";
+import { statusWithPendingChange } from "./change";
+import { findUnknownSettings } from "./unknownSettings";
 import { hostRequirements } from "./requirements";
-import { model } from "./model";
-import { observe } from "./observe";
+import { memberStatusModel } from "./model";
+import { observeMemberStatus } from "./observe";
 import { optionsSchema, type Options } from "./options";
-import { disruptionLimit, plan, type Action } from "./plan";
-import { runCqlCommand, cqlStdinCommand, reportMember } from "./report";
+import { maxUnavailableMembers, planClusterChanges, type Action } from "./plan";
+import { runCqlCommand, cqlStdinCommand, reportMemberStatus } from "./report";
 import type { Status } from "./status";
-import { handlers } from "./handlers";
+import { handlersByAction } from "./handlers";
 
 export const cassandra: Datastore<Options, Status, Action> = {
   options: {
     schema: optionsSchema,
     passwordArgument: "password",
     immutable: ["dataCenter", "racks", "numTokens"],
-    unknownSettings,
-    withPendingChange,
+    unknownSettings: findUnknownSettings,
+    withPendingChange: statusWithPendingChange,
   },
   requirements: hostRequirements,
-  observe,
-  model,
-  plan,
-  disruption: { maxUnavailable: disruptionLimit },
-  actions: { handlers, approval },
-  cli: { report: reportMember, command: runCqlCommand, stdinCommand: cqlStdinCommand },
+  observe: observeMemberStatus,
+  model: memberStatusModel,
+  plan: planClusterChanges,
+  disruption: { maxUnavailable: maxUnavailableMembers },
+  actions: { handlers: handlersByAction, approval: actionApprovalRules },
+  cli: { report: reportMemberStatus, command: runCqlCommand, stdinCommand: cqlStdinCommand },
 };

@@ -1,4 +1,4 @@
-import { eventually } from "../../eventually";
+import { waitUntil } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { isUnitConfirmedStopped, readUnitState } from "../../guest/unit";
@@ -6,11 +6,11 @@ import { refuseIfVersionDiffersFromCluster } from "../../member/versions";
 import { serverPackage } from "./configuration";
 import { waitForHealthyRing, throwIfServerExited, findServingMembers } from "./gates";
 import { readRing } from "./nodetool";
-import { cleanupMarkerFile } from "./observe";
-import { writeOptions, type ActionHandler } from "./prepare";
-import { markAsMember, startServer, drainAndStop } from "./start";
+import { cleanupNeededFlagFile } from "./observe";
+import { writeAndApplySettings, type ActionHandler } from "./prepare";
+import { markMemberAsJoined, startServer, drainAndStop } from "./start";
 import { readOperationMode, readStreamProgress, stallTimeoutSeconds } from "./streams";
-import { unit } from "./unit";
+import { systemdUnitName } from "./unit";
 import { runFullRepair, runCleanup } from "./nodetoolJobs";
 
 /**
@@ -39,19 +39,19 @@ async function tokenAllocationOptions(peer: Guest): Promise<string[]> {
  * Joins a member to the ring and waits until it has streamed its data. All other members must be up, because they
  * supply that data. A member that lost its data takes over its previous tokens.
  */
-export const join: ActionHandler = async (cluster, member, step) => {
+export const joinRing: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const others = (await findServingMembers(cluster)).filter((name) => name !== member.name);
   const isLost = step.argument === "lost";
   // If an earlier run started this join, its streams are still running. `waitForJoinStreams` waits for them below.
-  const idle = isUnitConfirmedStopped(await readUnitState(guest, unit));
+  const idle = isUnitConfirmedStopped(await readUnitState(guest, systemdUnitName));
   const peer = await cluster.guest(others[0]!);
   await waitForHealthyRing(cluster, others, peer, { except: [member.name], idle });
   await refuseIfVersionDiffersFromCluster(cluster, member, serverPackage);
-  if (!isLost) for (const name of others) await (await cluster.guest(name)).run(sh`touch ${cleanupMarkerFile}`);
+  if (!isLost) for (const name of others) await (await cluster.guest(name)).run(sh`touch ${cleanupNeededFlagFile}`);
   if ((await readOperationMode(guest)) === "JOINING_FAILED") await drainAndStop(guest);
-  if (isUnitConfirmedStopped(await readUnitState(guest, unit))) {
-    await writeOptions(cluster, member);
+  if (isUnitConfirmedStopped(await readUnitState(guest, systemdUnitName))) {
+    await writeAndApplySettings(cluster, member);
     const placementOptions = isLost
       ? [`-Dcassandra.replace_address_first_boot=${member.address}`]
       : await tokenAllocationOptions(peer);
@@ -62,7 +62,7 @@ export const join: ActionHandler = async (cluster, member, step) => {
   // A replacement member misses the writes made while it streams, so it needs a repair. A new member may hold data from
   // an earlier attempt with different tokens, so it needs a cleanup.
   await (isLost ? runFullRepair(guest) : runCleanup(guest));
-  await markAsMember(cluster, member);
+  await markMemberAsJoined(cluster, member);
 };
 
 /**
@@ -70,16 +70,16 @@ export const join: ActionHandler = async (cluster, member, step) => {
  * stream fails, because the server then keeps running without the data.
  */
 const waitForJoinStreams = (guest: Guest): Promise<void> =>
-  eventually(
+  waitUntil(
     `${guest.name} to receive its data`,
     { seconds: stallTimeoutSeconds, every: 2000, log: guest.log, progress: () => readStreamProgress(guest) },
     async () => {
       await throwIfServerExited(guest);
-      if ((await readUnitState(guest, unit)) === "active") return true;
+      if ((await readUnitState(guest, systemdUnitName)) === "active") return true;
       const mode = await readOperationMode(guest);
       if (mode !== "JOINING_FAILED") return `its mode is ${mode || "STARTING"}`;
       throw new Error(
-        `${guest.name} could not join, because a stream failed. Run \`pulumi up\` again to restart the streaming. For details, see \`sudo journalctl -u ${unit}\` there`,
+        `${guest.name} could not join, because a stream failed. Run \`pulumi up\` again to restart the streaming. For details, see \`sudo journalctl -u ${systemdUnitName}\` there`,
       );
     },
   );

@@ -1,16 +1,16 @@
-import { eventually } from "../../eventually";
+import { waitUntil } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { markStopped, writeMarker } from "../../guest/volume";
+import { markMemberStopped, writeVolumeMarker } from "../../guest/volume";
 import { allMemberNames } from "../../member/runContext";
 import type { Member } from "../../planning/spec";
 import { waitForAdminLogin } from "./accounts";
 import { executeCql, type CassandraContext } from "./cql";
-import { waitForHealthyRing, statusCodesSeenBy, throwIfServerExited, findServingMembers } from "./gates";
+import { waitForHealthyRing, readNodeStatusFromPeers, throwIfServerExited, findServingMembers } from "./gates";
 import type { ActionHandler } from "./prepare";
 import { drainAndStop } from "./start";
 import { readOperationMode, readStreamProgress, stallTimeoutSeconds } from "./streams";
-import { installGuardedUnit, unit } from "./unit";
+import { installSystemdUnit, systemdUnitName } from "./unit";
 import { runNodetoolJob } from "./nodetoolJobs";
 
 /**
@@ -19,10 +19,10 @@ import { runNodetoolJob } from "./nodetoolJobs";
  *
  * The decommission continues if `pulumi up` is interrupted. The next `pulumi up` waits for it to finish.
  */
-export const leave: ActionHandler = async (cluster, member) => {
+export const decommissionAndStop: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   const others = (await findServingMembers(cluster)).filter((name) => name !== member.name);
-  const statusCodes = await statusCodesSeenBy(cluster, others, member.name);
+  const statusCodes = await readNodeStatusFromPeers(cluster, others, member.name);
   const mode = await readOperationMode(guest);
   const isJoining = mode.startsWith("JOINING") && statusCodes.every((each) => each.endsWith("J"));
   const ownsData = others.length === 0 || (statusCodes.length > 0 && !isJoining);
@@ -30,8 +30,8 @@ export const leave: ActionHandler = async (cluster, member) => {
     if (mode !== "LEAVING") await decommission(cluster, member, others, mode === "DECOMMISSION_FAILED");
     await waitForDecommission(guest);
   }
-  await writeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: true });
-  await guest.run(sh`systemctl disable --quiet ${unit}`);
+  await writeVolumeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: true });
+  await guest.run(sh`systemctl disable --quiet ${systemdUnitName}`);
   await drainAndStop(guest);
   const remaining = await findServingMembers(cluster);
   if (remaining.length === 0) return;
@@ -54,7 +54,7 @@ async function decommission(
   const guest = await cluster.guest(member.name);
   if (hasFailed) await waitForHealthyRing(cluster, others, guest, { except: [member.name] });
   else await waitForHealthyRing(cluster, [...others, member.name], guest, { idle: true });
-  await writeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
+  await writeVolumeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
   await clearTransferredRanges(cluster, guest, member);
   await runNodetoolJob(guest, "decommission", ["decommission"]);
 }
@@ -74,7 +74,7 @@ async function clearTransferredRanges({ authority }: CassandraContext, guest: Gu
 
 /** Waits until a server reports that it is decommissioned. Throws if the decommission fails or a restart cancels it. */
 const waitForDecommission = (guest: Guest): Promise<void> =>
-  eventually(
+  waitUntil(
     `${guest.name} to decommission`,
     { seconds: stallTimeoutSeconds, every: 2000, log: guest.log, progress: () => readStreamProgress(guest) },
     async () => {
@@ -82,17 +82,17 @@ const waitForDecommission = (guest: Guest): Promise<void> =>
       const mode = await readOperationMode(guest);
       if (["DECOMMISSION_FAILED", "NORMAL"].includes(mode))
         throw new Error(
-          `${guest.name} could not decommission, and still has its data. Check \`sudo journalctl -u ${unit}\` there, then run \`pulumi up\` again`,
+          `${guest.name} could not decommission, and still has its data. Check \`sudo journalctl -u ${systemdUnitName}\` there, then run \`pulumi up\` again`,
         );
       return mode === "DECOMMISSIONED" || `its mode is ${mode || "unknown (no response)"}`;
     },
   );
 
 /** Stops Cassandra on a member and keeps it stopped across reboots, until the cluster is started again. */
-export const hold: ActionHandler = async (cluster, member) => {
+export const stopAndKeepStopped: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
-  await installGuardedUnit(cluster, guest, member.address);
+  await installSystemdUnit(cluster, guest, member.address);
   // Mark the volume before stopping, so that a reboot cannot start the server again.
-  await markStopped(guest, cluster.spec.owner, member);
+  await markMemberStopped(guest, cluster.spec.owner, member);
   await drainAndStop(guest);
 };

@@ -34,7 +34,7 @@ const liveSettings: Record<string, LiveSetting> = {
  * Returns the `nodetool` arguments that apply a setting to a running server. An unset `value` restores the default.
  * Returns undefined if the setting can only be applied by a restart.
  */
-export function liveSettingArgs(key: string, value: unknown): string[] | undefined {
+export function nodetoolArgsForSetting(key: string, value: unknown): string[] | undefined {
   const setting = liveSettings[key];
   const [, count, unit = ""] = /^(\d+)([A-Za-z/]+)$/.exec(String(value ?? setting?.defaultValue)) ?? [];
   const factor = setting?.units[unit];
@@ -44,8 +44,8 @@ export function liveSettingArgs(key: string, value: unknown): string[] | undefin
 type SettingValues = Record<string, unknown>;
 
 /** Returns the arguments of one `nodetool` command for each changed setting that can be applied without a restart. */
-export const liveSettingCommands = (previous: SettingValues, desired: SettingValues): string[][] =>
+export const nodetoolArgsForChanges = (previous: SettingValues, desired: SettingValues): string[][] =>
   Object.keys(liveSettings).flatMap((key) => {
-    const [before, after] = [liveSettingArgs(key, previous[key]), liveSettingArgs(key, desired[key])];
+    const [before, after] = [nodetoolArgsForSetting(key, previous[key]), nodetoolArgsForSetting(key, desired[key])];
     return after && before?.join() !== after.join() ? [after] : [];
   });

@@ -1,21 +1,21 @@
 import type { PlanContext as BaseContext } from "../../member/planContext";
-import { namesOf, namesWhere, statusesWhere, type Statuses as StatusesOf } from "../../member/status";
+import { namesFromStatuses, memberNamesWhere, statusesWhere, type Statuses as StatusesOf } from "../../member/status";
 import {
   ownsTokens,
   isServing,
-  ringStatesOf,
+  ringStatesByMember,
   runningMembers,
-  type CommonStatus,
+  type HostStatus,
   type Status,
-  type RingState,
+  type MemberRingState,
 } from "./status";
 
 /** The members, grouped by their state in the ring. The functions that build a plan take this as their input. */
 export interface PlanContext extends BaseContext<Status> {
   /** The members on which the plan installs packages, mounts volumes and writes configuration files. */
-  guests: StatusesOf<Status & CommonStatus>;
+  guests: StatusesOf<Status & HostStatus>;
   /** Each member's state in the ring, such as serving, new or lost. */
-  ringStates: Map<string, RingState>;
+  ringStates: Map<string, MemberRingState>;
   /** The members that are up and in Cassandra's normal state. */
   serving: string[];
   /**
@@ -39,15 +39,15 @@ export const isRingHealthy = (ring: Record<string, string>, members: string[]): 
   Object.keys(ring).length === members.length && members.every((name) => ring[name] === "UN");
 
 /** Builds the input for planning: groups the members by their state in the ring, such as serving, joining or lost. */
-export function withRingStates(context: BaseContext<Status>): PlanContext {
+export function buildPlanContext(context: BaseContext<Status>): PlanContext {
   const { desired, staying, counted } = context;
-  const ringStates = ringStatesOf(counted);
-  const serving = namesWhere(counted, isServing);
+  const ringStates = ringStatesByMember(counted);
+  const serving = memberNamesWhere(counted, isServing);
   const { lost, dead } = findMissingOwners(context, ringStates);
   const isJoinInProgress = (status: Status, name: string) => ringStates.get(name) === "new" && status.is !== "down";
-  const joining = namesWhere(staying, (_, name) => ["new", "left", "leaves"].includes(ringStates.get(name)!));
+  const joining = memberNamesWhere(staying, (_, name) => ["new", "left", "leaves"].includes(ringStates.get(name)!));
   const isBootstrapMember = (name: string) => serving.length === 0 && name === joining[0];
-  const halfway = namesWhere(counted, isJoinInProgress).filter((name) => !isBootstrapMember(name));
+  const halfway = memberNamesWhere(counted, isJoinInProgress).filter((name) => !isBootstrapMember(name));
   // A join needs every token owner to be up, so joins in progress are abandoned while one of them is lost.
   const hasAllOwners = serving.length > 0 && lost.length + dead.length === 0;
   const canFinishJoin = (name: string) => desired.members.includes(name) && hasAllOwners;
@@ -59,10 +59,10 @@ export function withRingStates(context: BaseContext<Status>): PlanContext {
     ringStates,
     guests: counted.flatMap(([name, status]) =>
       "installed" in status && isPrepared(name) ? [[name, status] as const] : [],
-    ) as StatusesOf<Status & CommonStatus>,
+    ) as StatusesOf<Status & HostStatus>,
     serving,
     departing: [
-      ...namesWhere(counted, (_, name) => ringStates.get(name) === "leaves"),
+      ...memberNamesWhere(counted, (_, name) => ringStates.get(name) === "leaves"),
       ...halfway.filter((name) => !canFinishJoin(name)),
     ],
     lost,
@@ -86,17 +86,20 @@ export function withRingStates(context: BaseContext<Status>): PlanContext {
  */
 function findMissingOwners(
   { desired, counted, forgotten }: BaseContext<Status>,
-  ringStates: Map<string, RingState>,
+  ringStates: Map<string, MemberRingState>,
 ): Pick<PlanContext, "lost" | "dead"> {
   const all = statusesWhere(counted, (_, name) => ringStates.get(name) === "lost");
   // A partly restored member may hold the only copy of some rows. So even if it is being removed, it streams the rest
   // of its data first, and then decommissions.
-  const lost = namesWhere(all, (status, name) => desired.members.includes(name) || status.is !== "down" || status.data);
+  const lost = memberNamesWhere(
+    all,
+    (status, name) => desired.members.includes(name) || status.is !== "down" || status.data,
+  );
   return {
     lost,
     dead: [
       ...forgotten.filter((name) => ownsTokens(counted, name)),
-      ...namesOf(all).filter((name) => !lost.includes(name)),
+      ...namesFromStatuses(all).filter((name) => !lost.includes(name)),
     ],
   };
 }

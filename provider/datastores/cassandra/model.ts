@@ -1,16 +1,22 @@
-import { defaultModel, pickFields, pickPersistentFields, readyHostStatus, type StatusModel } from "../../member/model";
-import { authReplicas } from "./seeds";
+import {
+  defaultStatusModel,
+  pickFields,
+  pickFieldsSurvivingRestart,
+  readyHostStatus,
+  type StatusPredictionModel,
+} from "../../member/model";
+import { authReplicationFactor } from "./seeds";
 import { isServing, type Status, type Statuses, type RunningStatus } from "./status";
 
 /** The functions that predict the status of Cassandra members during a preview, without connecting to them. */
-export const model: StatusModel<Status> = {
-  ...defaultModel,
+export const memberStatusModel: StatusPredictionModel<Status> = {
+  ...defaultStatusModel,
   healthy: (name, members, last) => ({
     ...healthyStatus(members, name),
-    ...(last && "installed" in last && pickPersistentFields(last, ["surplus", "files"])),
+    ...(last && "installed" in last && pickFieldsSurvivingRestart(last, ["surplus", "files"])),
   }),
   afterServerReplaced: (status) => ({
-    ...defaultModel.afterServerReplaced(status),
+    ...defaultStatusModel.afterServerReplaced(status),
     ...("installed" in status && pickFields(status, ["surplus", "files"])),
   }),
   isServing,
@@ -27,7 +33,7 @@ const healthyStatus = (names: string[], name: string): RunningStatus => ({
   state: "normal",
   ring: Object.fromEntries(names.map((each) => [each, "UN"])),
   copies: 1,
-  own: authReplicas(names.length),
+  own: authReplicationFactor(names.length),
   current: true,
   ...readyHostStatus,
   secured: true,

@@ -1,6 +1,6 @@
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { runQuery, type Query } from "./queries";
+import { runNodetoolQuery, type NodetoolQuery } from "./queries";
 
 /** A server's view of its cluster, from `nodetool status` and `nodetool describecluster`. */
 export interface ClusterInfo {
@@ -26,17 +26,17 @@ const systemKeyspaces = [
 /** Returns a `nodetool` shell command. Each such command starts a JVM, which takes about a second. */
 export const nodetoolCommand = (...words: string[]): string => sh`nodetool ${words}`;
 
-const pendingQueries = new WeakMap<Guest, Map<Query, Promise<string>>>();
+const pendingQueries = new WeakMap<Guest, Map<NodetoolQuery, Promise<string>>>();
 
 /**
  * Returns the output of a read-only `nodetool` command, or an empty string if the server does not respond. Concurrent
  * callers share one call. Otherwise a step on 50 members would send 50 queries to each of them.
  */
-export function queryOutput(query: Query, guest: Guest): Promise<string> {
-  const pending = pendingQueries.get(guest) ?? new Map<Query, Promise<string>>();
+export function readNodetoolOutput(query: NodetoolQuery, guest: Guest): Promise<string> {
+  const pending = pendingQueries.get(guest) ?? new Map<NodetoolQuery, Promise<string>>();
   const answer =
     pending.get(query) ??
-    runQuery(guest, query)
+    runNodetoolQuery(guest, query)
       .then(({ output }) => output)
       .finally(() => pending.delete(query));
   pendingQueries.set(guest, pending.set(query, answer));
@@ -45,9 +45,9 @@ export function queryOutput(query: Query, guest: Guest): Promise<string> {
 
 /** Returns a server's view of its ring, or the reason why it does not answer. */
 export async function readClusterInfo(guest: Guest): Promise<{ told?: ClusterInfo; why: string }> {
-  const status = await runQuery(guest, "status");
+  const status = await runNodetoolQuery(guest, "status");
   if (status.error !== undefined) return { why: parseFailureReason(status.output + status.error) };
-  const description = await runQuery(guest, "describecluster");
+  const description = await runNodetoolQuery(guest, "describecluster");
   if (description.error !== undefined) return { why: parseFailureReason(description.output + description.error) };
   return { told: { ring: parseRing(status.output), ...parseClusterDescription(description.output) }, why: "" };
 }
@@ -57,15 +57,15 @@ export async function readClusterInfo(guest: Guest): Promise<{ told?: ClusterInf
  * query, whereas `readClusterInfo` needs two.
  */
 export async function readRing(guest: Guest): Promise<ClusterInfo["ring"] | undefined> {
-  const ring = parseRing(await queryOutput("status", guest));
+  const ring = parseRing(await readNodetoolOutput("status", guest));
   return Object.keys(ring).length > 0 ? ring : undefined;
 }
 
 /**
  * Counts the schema versions and the major Cassandra versions in a server's ring. Both are 0 if it does not respond.
  */
-export async function countVersions(guest: Guest): Promise<{ schemas: number; majors: number }> {
-  const description = await queryOutput("describecluster", guest);
+export async function countSchemaAndMajorVersions(guest: Guest): Promise<{ schemas: number; majors: number }> {
+  const description = await readNodetoolOutput("describecluster", guest);
   const majors = [...description.matchAll(/^\s+(\d+\.\d+)\.\S+: \[/gm)].map(([, major]) => major);
   return { schemas: parseClusterDescription(description).schemas, majors: new Set(majors).size };
 }

@@ -1,11 +1,11 @@
-import { eventually } from "../../eventually";
+import { waitUntil } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { readUnitState } from "../../guest/unit";
 import { allMemberNames } from "../../member/runContext";
 import { recordUpgradedSstableVersion } from "./sstableVersion";
 import { waitForHealthyRing, findServingMembers } from "./gates";
-import { cleanupMarkerFile } from "./observe";
+import { cleanupNeededFlagFile } from "./observe";
 import type { ActionHandler } from "./prepare";
 import { readStreamProgress, stallTimeoutSeconds } from "./streams";
 
@@ -13,7 +13,7 @@ const jobUnit = "datastores-upkeep.service";
 
 /** Waits until no `nodetool` job is running on a member, including one left by an interrupted run. */
 const waitForJob = (guest: Guest, task: string): Promise<void> =>
-  eventually(
+  waitUntil(
     `${guest.name} to ${task}`,
     { seconds: stallTimeoutSeconds, every: 2000, log: guest.log, progress: () => readStreamProgress(guest) },
     async () =>
@@ -47,7 +47,7 @@ export const runCleanup = (guest: Guest): Promise<void> =>
  * Runs a full repair between a member and all other members that are up. It first waits until they all see each other,
  * because the repair silently skips a member that appears to be down.
  */
-export const repair: ActionHandler = async (cluster, { name }) => {
+export const repairMember: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
   const servingNames = await findServingMembers(cluster);
   await waitForHealthyRing(cluster, servingNames, guest, {
@@ -57,15 +57,15 @@ export const repair: ActionHandler = async (cluster, { name }) => {
 };
 
 /** Runs `nodetool cleanup`, which drops the data that now belongs to members that joined later. */
-export const tidy: ActionHandler = async (cluster, { name }) => {
+export const cleanUpAfterJoins: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
   await waitForHealthyRing(cluster, await findServingMembers(cluster), guest);
   await runCleanup(guest);
-  await guest.run(sh`rm -f ${cleanupMarkerFile}`);
+  await guest.run(sh`rm -f ${cleanupNeededFlagFile}`);
 };
 
 /** Rewrites a member's SSTables in the format of its current version. */
-export const upgrade: ActionHandler = async (cluster, { name }) => {
+export const upgradeSstables: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
   await runNodetoolJob(guest, "upgrade its SSTables", ["upgradesstables"]);
   await recordUpgradedSstableVersion(guest);
@@ -74,7 +74,7 @@ export const upgrade: ActionHandler = async (cluster, { name }) => {
 /**
  * Removes a permanently dead member from the ring with `nodetool removenode`. The others take over its token ranges.
  */
-export const remove: ActionHandler = async (cluster, { name }, { argument: deadMember = "" }) => {
+export const removeDeadNode: ActionHandler = async (cluster, { name }, { argument: deadMember = "" }) => {
   const guest = await cluster.guest(name);
   await waitForJob(guest, "finish a job from an earlier run");
   const { address } = [...cluster.spec.members, ...cluster.leaving].find((member) => member.name === deadMember)!;

@@ -1,7 +1,7 @@
 import { TimedOut } from "../../errors";
-import { eventually, Interrupted } from "../../eventually";
+import { waitUntil, WaitCancelled } from "../../waiting";
 import type { Guest } from "../../guest/guest";
-import { missingPackages } from "../../guest/packages";
+import { findMissingPackages } from "../../guest/packages";
 import { parseKeyValues } from "../../guest/shell";
 import { isUnitDown, readUnitState } from "../../guest/unit";
 import { mountPoint } from "../../guest/volume";
@@ -12,41 +12,41 @@ import {
   observeMemberVolume,
   parsePackageStatus,
   printCertificatesScript,
-  printServerVersionAndGuardScript,
+  printInstallStatusScript,
   printUnheldPackageScript,
 } from "../../member/observe";
-import { isUpgraded, printUpgradeMarkerScript } from "../../member/upgrade";
+import { isPackageUpgradeApplied, printLastUpgradeHashScript } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
 import {
-  providerAccounts,
-  dataDirectory,
+  deriveManagementLogins,
+  dataDirectoryName,
   dataPath,
   configDirectory,
-  optionsFileHeader,
-  optionsFile,
+  renderSettingsHashComment,
+  cassandraYamlPath,
   renderCassandraYaml,
-  packages,
-  rackFile,
+  requiredAptPackages,
+  rackPropertiesFile,
   renderRackProperties,
-  runningOptionsFile,
+  startupYamlCopyPath,
   serverPackage,
 } from "./configuration";
 import { canLogIn, AuthenticationUnavailable, type CassandraContext } from "./cql";
 import { sstableVersionFile } from "./sstableVersion";
-import { findClosedToClients, memberNameAt } from "./gates";
-import { queryOutput, readClusterInfo, replicationFactorsOf, type ClusterInfo } from "./nodetool";
-import { printRetryEnabledScript } from "./retryService";
+import { findMembersWithClosedCqlPort, memberNameByAddress } from "./gates";
+import { readNodetoolOutput, readClusterInfo, replicationFactorsOf, type ClusterInfo } from "./nodetool";
+import { startRetryEnabledCheckScript } from "./retryService";
 import { seedsForMember } from "./seeds";
-import type { CommonStatus, Status, RingView } from "./status";
-import { isJoining } from "./streams";
-import { unit } from "./unit";
+import type { HostStatus, Status, RingView } from "./status";
+import { isJoiningRing } from "./streams";
+import { systemdUnitName } from "./unit";
 
 /** The name of an empty file at the root of the data volume. It exists while the member needs `nodetool cleanup`. */
 const surplus = ".surplus";
-export const cleanupMarkerFile = `${mountPoint}/${surplus}`;
+export const cleanupNeededFlagFile = `${mountPoint}/${surplus}`;
 
 /** A script that prints whether the volume has data, whether it needs a cleanup, and its recorded SSTable version. */
-const printDataStateScript = `[ -z "$(ls -A "$root/${dataDirectory}/data" 2>/dev/null)" ] || echo data=yes
+const printDataStateScript = `[ -z "$(ls -A "$root/${dataDirectoryName}/data" 2>/dev/null)" ] || echo data=yes
 [ ! -e "$root/${surplus}" ] || echo surplus=yes
 echo "files=$(cat "$root/${sstableVersionFile}" 2>/dev/null)"`;
 
@@ -54,7 +54,7 @@ echo "files=$(cat "$root/${sstableVersionFile}" 2>/dev/null)"`;
 const settleSeconds = 90;
 
 /** Returns a member's status: its packages, volume, data and server. Changes nothing. */
-export async function observe(cluster: CassandraContext, member: Member): Promise<Status> {
+export async function observeMemberStatus(cluster: CassandraContext, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
   const {
     state,
@@ -70,7 +70,7 @@ export async function observe(cluster: CassandraContext, member: Member): Promis
   const { current, hasRetry, ...software } = await observeSoftware(guest, cluster, member, volume.marks.hasHadData);
   const { data, surplus, files } = parseKeyValues(volume.answer);
   const { held, ...marks } = volume.marks;
-  const prepared: CommonStatus = {
+  const prepared: HostStatus = {
     ...software,
     ...marks,
     ...(held && { held: true as const }),
@@ -106,8 +106,8 @@ async function hasStoppedServing(
   { state, told: info }: Omit<ServerState, "why">,
 ): Promise<boolean> {
   if (state !== "active" || stateFromStatusCode(info?.ring[address]?.letters) !== "normal") return false;
-  if ((await findClosedToClients(cluster, [name])).length === 0) return false;
-  if ((await queryOutput("statusgossip", await cluster.guest(name))).includes("not running")) return true;
+  if ((await findMembersWithClosedCqlPort(cluster, [name])).length === 0) return false;
+  if ((await readNodetoolOutput("statusgossip", await cluster.guest(name))).includes("not running")) return true;
   throw new Error("Cassandra does not listen for clients: run `sudo nodetool enablebinary` there");
 }
 
@@ -128,7 +128,7 @@ async function buildRingView(
     state,
     ring: Object.fromEntries(
       Object.entries(info.ring).map(([address, { letters: statusCode }]) => [
-        memberNameAt(cluster, address),
+        memberNameByAddress(cluster, address),
         statusCode,
       ]),
     ),
@@ -146,7 +146,7 @@ function stateFromStatusCode(statusCode: string | undefined): RingView["state"] 
 
 /** Checks whether both the `admin` role and this package's own role can log in with their desired passwords. */
 async function isSecured({ passwords, authority }: CassandraContext, guest: Guest, member: Member): Promise<boolean> {
-  const providerAccount = providerAccounts(authority)[0]!;
+  const providerAccount = deriveManagementLogins(authority)[0]!;
   const admin = { name: "admin", password: passwords[0] };
   try {
     return (await canLogIn(guest, member, admin)) && (await canLogIn(guest, member, providerAccount));
@@ -168,21 +168,22 @@ interface ServerState {
  * is queried only if it is joining the ring.
  */
 async function observeServer(guest: Guest): Promise<ServerState> {
-  const state = await readUnitState(guest, unit);
-  if (state === "activating" && !(await isJoining(guest))) return { state, why: "it does not listen for clients yet" };
+  const state = await readUnitState(guest, systemdUnitName);
+  if (state === "activating" && !(await isJoiningRing(guest)))
+    return { state, why: "it does not listen for clients yet" };
   return { state, ...(isUnitDown(state) ? { why: "" } : await readClusterInfo(guest)) };
 }
 
 /** Returns the server's state, after giving starting members time to discover each other. */
 async function observeSettledServer(cluster: CassandraContext, guest: Guest): Promise<ServerState> {
   let last: ServerState = { state: "", why: "" };
-  await eventually("Cassandra to rejoin its ring or stop", { seconds: settleSeconds, log: guest.log }, async () => {
+  await waitUntil("Cassandra to rejoin its ring or stop", { seconds: settleSeconds, log: guest.log }, async () => {
     last = await observeServer(guest);
     if (!last.told) return isUnitDown(last.state) || `it is ${last.state}: ${last.why}`;
     const returning = await findReturningMembers(cluster, last.told);
     return returning.length === 0 || `it still sees ${returning.join(", ")} as down`;
   }).catch((error) => {
-    if (!(error instanceof TimedOut || error instanceof Interrupted)) throw error;
+    if (!(error instanceof TimedOut || error instanceof WaitCancelled)) throw error;
   });
   return last;
 }
@@ -194,12 +195,12 @@ async function observeSettledServer(cluster: CassandraContext, guest: Guest): Pr
 async function findReturningMembers(cluster: CassandraContext, { ring }: ClusterInfo): Promise<string[]> {
   const down = Object.keys(ring)
     .filter((address) => ring[address]!.letters === "DN")
-    .map((address) => memberNameAt(cluster, address))
+    .map((address) => memberNameByAddress(cluster, address))
     .filter((name) => allMemberNames(cluster).includes(name));
   const isReturning = async (name: string) => {
     const guest = await cluster.guest(name);
-    if ((await readUnitState(guest, unit)) === "activating") return !(await isJoining(guest));
-    return (await findClosedToClients(cluster, [name])).length === 0;
+    if ((await readUnitState(guest, systemdUnitName)) === "activating") return !(await isJoiningRing(guest));
+    return (await findMembersWithClosedCqlPort(cluster, [name])).length === 0;
   };
   const answers = await Promise.all(down.map((name) => isReturning(name).catch(() => false)));
   return down.filter((_, index) => answers[index]);
@@ -211,18 +212,18 @@ async function findReturningMembers(cluster: CassandraContext, { ring }: Cluster
  */
 async function observeSoftware(guest: Guest, cluster: CassandraContext, member: Member, hasHadData: boolean) {
   const { spec, authority } = cluster;
-  const missing = await missingPackages(guest, packages);
+  const missing = await findMissingPackages(guest, requiredAptPackages);
   const answers = parseKeyValues(
     await guest.probe(
       [
-        printServerVersionAndGuardScript(serverPackage.name),
+        printInstallStatusScript(serverPackage.name),
         printUnheldPackageScript([serverPackage.name]),
-        printUpgradeMarkerScript,
-        printRetryEnabledScript,
-        `echo "options=$(base64 -w 0 ${optionsFile} 2>/dev/null)"`,
-        `echo "rack=$(base64 -w 0 ${rackFile} 2>/dev/null)"`,
-        `echo "running=$(head -n 1 ${runningOptionsFile} 2>/dev/null)"`,
-        printCertificatesScript(configDirectory, optionsFile, "Certificates of the authority"),
+        printLastUpgradeHashScript,
+        startRetryEnabledCheckScript,
+        `echo "options=$(base64 -w 0 ${cassandraYamlPath} 2>/dev/null)"`,
+        `echo "rack=$(base64 -w 0 ${rackPropertiesFile} 2>/dev/null)"`,
+        `echo "running=$(head -n 1 ${startupYamlCopyPath} 2>/dev/null)"`,
+        printCertificatesScript(configDirectory, cassandraYamlPath, "Certificates of the authority"),
       ].join("\n"),
     ),
   );
@@ -235,7 +236,7 @@ async function observeSoftware(guest: Guest, cluster: CassandraContext, member: 
         renderCassandraYaml(spec, member, authority, seedsForMember(spec.members, member, hasHadData)) &&
       decodeBase64(answers.rack) === renderRackProperties(spec.options, member.name),
     hasRetry: answers.retry === "yes",
-    current: answers.running === optionsFileHeader(spec.options) && isUpgraded(answers, cluster),
+    current: answers.running === renderSettingsHashComment(spec.options) && isPackageUpgradeApplied(answers, cluster),
     ...parseCertificateStatus(answers, cluster),
   };
 }

@@ -1,5 +1,11 @@
 import { z } from "zod";
-import { majorVersionSchema, mustBe, packageSourceSchema, restartTrigger, upgradeTrigger } from "../options";
+import {
+  majorVersionSchema,
+  mustBeError,
+  packageSourceSchema,
+  restartTriggerSchema,
+  upgradeTriggerSchema,
+} from "../options";
 
 /** The cassandra.yaml settings that this package manages, each with the reason why users cannot set it. */
 const reservedSettings: [RegExp, string][] = [
@@ -21,22 +27,22 @@ const reservedSettings: [RegExp, string][] = [
 export const reservedSettingReason = (key: string): string | undefined =>
   reservedSettings.find(([pattern]) => pattern.test(key))?.[1];
 
-const heapError = mustBe('a size such as "512M" or "8G", as a string');
+const heapError = mustBeError('a size such as "512M" or "8G", as a string');
 
 /** Converts a heap size such as "8G" to MiB. */
 export const heapSizeInMib = (size: string): number => parseInt(size, 10) * (size.endsWith("G") ? 1024 : 1);
 
 export const optionsSchema = z.strictObject({
-  restartTrigger,
-  upgradeTrigger,
+  restartTrigger: restartTriggerSchema,
+  upgradeTrigger: upgradeTriggerSchema,
   version: majorVersionSchema("5.0"),
   dataCenter: z
     .string()
-    .regex(/^[A-Za-z][\w-]{0,39}$/, mustBe("a word, such as dc1"))
+    .regex(/^[A-Za-z][\w-]{0,39}$/, mustBeError("a word, such as dc1"))
     .default("dc1"),
   /** The racks. Members are assigned to them round-robin, in this order. */
   racks: z.array(z.string()).min(1),
-  numTokens: z.number(mustBe("a whole number, 1 to 256")).int().min(1).max(256).default(16),
+  numTokens: z.number(mustBeError("a whole number, 1 to 256")).int().min(1).max(256).default(16),
   heap: z
     .string(heapError)
     .regex(/^[1-9]\d*[MG]$/, heapError)
@@ -54,7 +60,7 @@ export const optionsSchema = z.strictObject({
             `cannot be set, because this package manages it: ${reservedSettingReason(String(input))}. Remove it`,
         }),
       z.json(),
-      mustBe("an object whose keys are setting names"),
+      mustBeError("an object whose keys are setting names"),
     )
     .default({}),
 });

@@ -1,33 +1,33 @@
-import { planContextOf, planHostPreparation, planRestartRounds } from "../../member/planContext";
-import { namesWhere } from "../../member/status";
-import { membershipOf } from "../../member/membership";
+import { planContextOf, planHostPreparation, planRestartStepsPerMember } from "../../member/planContext";
+import { memberNamesWhere } from "../../member/status";
+import { groupMembersForPlanning } from "../../member/membership";
 import {
-  inBatches,
-  stepsWithoutMembers,
+  batchRollingUpdateSteps,
+  buildPlaceholderSteps,
   sequentialSteps,
   restartUnresponsiveSteps,
   parallelSteps,
-  pendingChangeNote,
+  stepNoteForPendingChange,
   type Step,
 } from "../../planning/step";
 import { planShutdown } from "../../planning/shutdown";
-import type { Desired } from "../../planning/spec";
-import { defaultAuthorities } from "../../security/authorities";
+import type { DesiredClusterState } from "../../planning/spec";
+import { defaultCaNames } from "../../security/authorities";
 import { upgradePaths } from "./upgradePaths";
-import { model } from "./model";
-import { checkStreamingVersions, checkSafety } from "./rules";
-import { authReplicas, selectSeeds, planAuthReplicas } from "./seeds";
+import { memberStatusModel } from "./model";
+import { checkNoCrossVersionStreaming, checkSafetyRules } from "./rules";
+import { authReplicationFactor, selectSeeds, planAuthReplicationChange } from "./seeds";
 import {
   describeMembers,
-  statusCodesOf,
+  nodetoolStatusCodesFor,
   isServing,
   runningMembers,
-  type CommonStatus,
+  type HostStatus,
   type Status,
   type Statuses,
   type RunningStatus,
 } from "./status";
-import { type PlanContext, isRingHealthy, withRingStates, findStreamingMembers } from "./membership";
+import { type PlanContext, isRingHealthy, buildPlanContext, findStreamingMembers } from "./membership";
 
 export type Action =
   | "install"
@@ -58,14 +58,14 @@ export type Action =
  * 3. New members join.
  * 4. Members that are being removed decommission.
  */
-export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
-  const membership = membershipOf(desired, observed, model.afterServerReplaced);
+export function planClusterChanges(desired: DesiredClusterState, observed: Record<string, Status>): Step<Action>[] {
+  const membership = groupMembersForPlanning(desired, observed, memberStatusModel.afterServerReplaced);
   const { counted } = membership;
   if (desired.state === "stopped") return planStop(desired.members, counted);
-  const refusal = checkSafety({ ...membership, replaced: desired.replace ?? [] });
+  const refusal = checkSafetyRules({ ...membership, replaced: desired.replace ?? [] });
   if (refusal) throw refusal;
 
-  const context = withRingStates(planContextOf(desired, observed, membership, upgradePaths));
+  const context = buildPlanContext(planContextOf(desired, observed, membership, upgradePaths));
   const { guests, serving, ringStates } = context;
   // Installing a package can restart its server, so serving members are prepared one at a time.
   const preparation = planHostPreparation(context, {
@@ -75,7 +75,7 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
     evidence: describeMembers,
   });
   const returning = [...ringStates].filter(([, ringState]) => ringState === "returns").map(([name]) => name);
-  const silent = namesWhere(membership.staying, ({ is }) => is === "silent");
+  const silent = memberNamesWhere(membership.staying, ({ is }) => is === "silent");
   // Only running members can report the state of the ring, so the rest is planned after these have started.
   if (returning.length > 0 || silent.length > 0)
     return [
@@ -84,7 +84,7 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
       ...restartUnresponsiveSteps(silent),
       ...announceRest(context),
     ];
-  const refused = checkStreamingVersions(context, findStreamingMembers(context));
+  const refused = checkNoCrossVersionStreaming(context, findStreamingMembers(context));
   if (refused) throw refused;
 
   const steps = [
@@ -130,8 +130,9 @@ function planStarts(returning: string[], { desired, serving }: PlanContext): Ste
  * placeholders name no members, because those are not known until then.
  */
 function announceRest({ staying, leaving, pending }: PlanContext): Step<Action>[] {
-  const isAny = (predicate: (status: Status, name: string) => boolean) => namesWhere(staying, predicate).length > 0;
-  return stepsWithoutMembers({
+  const isAny = (predicate: (status: Status, name: string) => boolean) =>
+    memberNamesWhere(staying, predicate).length > 0;
+  return buildPlaceholderSteps({
     verify: true,
     clean: isAny((status) => "left" in status && status.left),
     restart: isAny((status) => status.is === "up" && !status.current),
@@ -156,7 +157,10 @@ const finishInterruptedMoves = ({ departing, halfway, desired }: PlanContext): S
 /** Plans moving aside the old data of members that are rejoining after they left the ring. They join as new members. */
 function planDataReset({ staying, joining, departing, ringStates }: PlanContext): Step<"clean">[] {
   const gone = joining.filter((name) => departing.includes(name) || ringStates.get(name) === "left");
-  const unmarked = namesWhere(staying, (status, name) => gone.includes(name) && status.is === "down" && !status.left);
+  const unmarked = memberNamesWhere(
+    staying,
+    (status, name) => gone.includes(name) && status.is === "down" && !status.left,
+  );
   return [
     ...parallelSteps(
       "clean",
@@ -206,14 +210,14 @@ function planLostMemberRecovery({ lost, dead, serving, observed }: PlanContext):
  * derives its own password from it. The step runs on one member, because the whole ring shares its roles.
  */
 function planPasswordUpdate({ desired, counted, accounts }: PlanContext): Step<"secure">[] {
-  const [signingCa] = desired.authorities ?? defaultAuthorities;
+  const [signingCa] = desired.authorities ?? defaultCaNames;
   const needsUpdate = (status: RunningStatus) =>
     isServing(status) && (!status.secured || (status.authorities?.[0] ?? signingCa) !== signingCa);
-  const on = namesWhere(runningMembers(counted), needsUpdate).slice(0, 1);
+  const on = memberNamesWhere(runningMembers(counted), needsUpdate).slice(0, 1);
   return parallelSteps("secure", on).map((step) => ({
     ...step,
     argument: String(accounts.copies),
-    ...pendingChangeNote("passwords", counted),
+    ...stepNoteForPendingChange("passwords", counted),
   }));
 }
 
@@ -227,12 +231,12 @@ function planJoins({ desired, serving, lost, joining, halfway, accounts }: PlanC
   const newMembers = serving.length > 0 ? joining.slice(halfway.length) : joining.slice(1);
   const existingCount =
     desired.members.filter((name) => [...serving, ...lost, ...joining].includes(name)).length - newMembers.length;
-  const factorFor = (count: number) => Math.max(accounts.copies, authReplicas(count));
+  const factorFor = (count: number) => Math.max(accounts.copies, authReplicationFactor(count));
   return [
-    ...planAuthReplicas(accounts.copies, factorFor(existingCount), accounts.on),
+    ...planAuthReplicationChange(accounts.copies, factorFor(existingCount), accounts.on),
     ...newMembers.flatMap((name, index) => [
       ...parallelSteps("join", [name]),
-      ...planAuthReplicas(factorFor(existingCount + index), factorFor(existingCount + index + 1), accounts.on),
+      ...planAuthReplicationChange(factorFor(existingCount + index), factorFor(existingCount + index + 1), accounts.on),
     ]),
   ];
 }
@@ -243,7 +247,7 @@ function planCleanups({ staying, serving, joining }: PlanContext): Step<"tidy">[
   const hasSurplus = (status: Status) => "surplus" in status && status.surplus === true;
   return sequentialSteps(
     "tidy",
-    namesWhere(staying, (status, name) => hasSurplus(status) || (last !== undefined && name !== last)),
+    memberNamesWhere(staying, (status, name) => hasSurplus(status) || (last !== undefined && name !== last)),
   );
 }
 
@@ -257,8 +261,8 @@ function planRestarts(context: PlanContext): Step<Action>[] {
     .sort(([, a], [, b]) => a.rack.localeCompare(b.rack))
     .map(([name]) => name);
   const startSteps = (name: string): Step<Action>[] => [{ do: "start", on: [name] }];
-  const rounds = inBatches(
-    planRestartRounds(waiting, context, startSteps).map((round) => [round]),
+  const rounds = batchRollingUpdateSteps(
+    planRestartStepsPerMember(waiting, context, startSteps).map((round) => [round]),
     1,
     [],
   );
@@ -269,11 +273,11 @@ function planRestarts(context: PlanContext): Step<Action>[] {
 function planSstableUpgrades({ upgrades, desired, staying }: PlanContext): Step<"upgrade">[] {
   const [change] = Object.values(upgrades);
   // A new server has no version installed yet. It gets the one that last opened the data on its volume.
-  const installedVersion = ({ version, writtenBy }: CommonStatus) => version ?? writtenBy;
+  const installedVersion = ({ version, writtenBy }: HostStatus) => version ?? writtenBy;
   const hasOldSstables = (status: Status) =>
     "files" in status && status.files !== undefined && status.files !== installedVersion(status);
-  const on = change ? desired.members : namesWhere(staying, hasOldSstables);
-  const versionOf = (name: string) => change?.to ?? installedVersion(new Map(staying).get(name) as CommonStatus);
+  const on = change ? desired.members : memberNamesWhere(staying, hasOldSstables);
+  const versionOf = (name: string) => change?.to ?? installedVersion(new Map(staying).get(name) as HostStatus);
   return sequentialSteps("upgrade", on).map((step) => ({
     ...step,
     note: `rewrites SSTables for ${versionOf(step.on[0]!)}`,
@@ -285,18 +289,18 @@ function planSstableUpgrades({ upgrades, desired, staying }: PlanContext): Step<
  * keyspaces is lowered first where necessary, because Cassandra refuses to leave fewer members than replicas.
  */
 function planDecommissions({ desired, leaving, serving, lost, accounts }: PlanContext): Step<"leave" | "secure">[] {
-  const leavers = namesWhere(leaving, (_, name) => [...serving, ...lost].includes(name));
-  const factor = Math.max(accounts.copies, authReplicas(desired.members.length));
+  const leavers = memberNamesWhere(leaving, (_, name) => [...serving, ...lost].includes(name));
+  const factor = Math.max(accounts.copies, authReplicationFactor(desired.members.length));
   const factorWithout = (left: number) =>
-    Math.min(factor, authReplicas(desired.members.length + leavers.length - left));
+    Math.min(factor, authReplicationFactor(desired.members.length + leavers.length - left));
   return [
     ...leavers.flatMap((name, index) => [
-      ...planAuthReplicas(index === 0 ? factor : factorWithout(index), factorWithout(index + 1), accounts.on),
+      ...planAuthReplicationChange(index === 0 ? factor : factorWithout(index), factorWithout(index + 1), accounts.on),
       ...parallelSteps("leave", [name]),
     ]),
-    ...planAuthReplicas(
+    ...planAuthReplicationChange(
       leavers.length === 0 ? factor : factorWithout(leavers.length),
-      authReplicas(desired.members.length),
+      authReplicationFactor(desired.members.length),
       accounts.on,
     ),
   ];
@@ -309,10 +313,10 @@ function planDecommissions({ desired, leaving, serving, lost, accounts }: PlanCo
  */
 const needsVerify = ({ guests, counted, serving }: PlanContext): boolean =>
   guests.some(([, { hasHadData, left, held }]) => !hasHadData || left || held === true) ||
-  serving.some((name) => statusCodesOf(counted, name).some((letters) => letters !== "UN"));
+  serving.some((name) => nodetoolStatusCodesFor(counted, name).some((letters) => letters !== "UN"));
 
 /** Returns how many members may be down at once, and the reason for that limit. */
-export const disruptionLimit = (): { most: number; because: string } => ({
+export const maxUnavailableMembers = (): { most: number; because: string } => ({
   most: 1,
   because: "a row usually has three replicas, and loses its quorum if two are down",
 });

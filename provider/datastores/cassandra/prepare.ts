@@ -1,4 +1,4 @@
-import type { Authority } from "../../document/inputs";
+import type { CertificateAuthority } from "../../document/inputs";
 import { markCertificatesLoaded, waitUntilCertificateIsServed, writeCertificates } from "../../guest/certificates";
 import type { Guest } from "../../guest/guest";
 import {
@@ -18,23 +18,23 @@ import {
   configDirectory,
   keystoreFile,
   internodePort,
-  optionsFile,
+  cassandraYamlPath,
   renderCassandraYaml,
-  packages,
+  requiredAptPackages,
   clientPort,
-  rackFile,
+  rackPropertiesFile,
   renderRackProperties,
   serverPackage,
-  parseSettings,
+  parseCassandraYaml,
 } from "./configuration";
 import type { CassandraContext } from "./cql";
-import { liveSettingCommands } from "./liveSettings";
+import { nodetoolArgsForChanges } from "./liveSettings";
 import { nodetoolCommand } from "./nodetool";
 import type { Options } from "./options";
 import type { Action } from "./plan";
 import { refuseUnusableOptions } from "./refusals";
 import { seedsForMember } from "./seeds";
-import { installGuardedUnit, unit } from "./unit";
+import { installSystemdUnit, systemdUnitName } from "./unit";
 
 /** A function that performs one step on one member. */
 export type ActionHandler = (cluster: CassandraContext, member: Member, step: Step<Action>) => Promise<void>;
@@ -48,19 +48,19 @@ const apacheRepository = ({ version = "5.0" }: Pick<Options, "version">) => ({
 });
 
 /** The names of the Debian package and the systemd unit that installing or upgrading Cassandra affects. */
-export const serverSoftware = { server: serverPackage, families: [serverPackage.name], unit };
+export const cassandraPackageAndUnit = { server: serverPackage, families: [serverPackage.name], unit: systemdUnitName };
 
-export const install: ActionHandler = async (cluster, member) => {
+export const installCassandra: ActionHandler = async (cluster, member) => {
   const { options } = cluster.spec;
   const guest = await cluster.guest(member.name);
   await excludeFromUnattendedUpgrades(guest, [serverPackage.name]);
-  await excludeFromNeedrestart(guest, unit);
-  await installGuardedUnit(cluster, guest, member.address);
+  await excludeFromNeedrestart(guest, systemdUnitName);
+  await installSystemdUnit(cluster, guest, member.address);
   const isOffered = (await guest.probe(printCandidateVersionScript(serverPackage.name))).trim() !== "";
   if (!options.packages && !isOffered) await addAptSource(guest, apacheRepository(options));
   await installDatabasePackages(cluster, member, {
-    ...serverSoftware,
-    packages: () => packages,
+    ...cassandraPackageAndUnit,
+    packages: () => requiredAptPackages,
     prefer: (to, version) => pinPackageVersion(to, [serverPackage.name], `${version}.*`),
     offers: async (from) =>
       [(await from.probe(printCandidateVersionScript(serverPackage.name))).trim()].filter(Boolean),
@@ -71,12 +71,12 @@ export const install: ActionHandler = async (cluster, member) => {
  * Writes a member's settings and certificates. A running server reloads its certificates, seeds and live settings;
  * everything else applies at its next start.
  */
-export const configure: ActionHandler = async (cluster, member, step) => {
+export const configureMember: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   await refuseUnusableOptions(cluster, guest);
   const owner = "cassandra:cassandra";
   await guest.run(sh`mkdir -p ${configDirectory}; chown ${owner} ${configDirectory}; chmod 700 ${configDirectory}`);
-  await installGuardedUnit(cluster, guest, member.address);
+  await installSystemdUnit(cluster, guest, member.address);
   const { authority, isNewCertificate } = await writeCertificates(
     guest,
     member,
@@ -85,8 +85,8 @@ export const configure: ActionHandler = async (cluster, member, step) => {
   );
   await guest.run(sh`umask 077; cat ${configDirectory}/server.key ${configDirectory}/server.pem >${keystoreFile}.new
 chown ${owner} ${keystoreFile}.new; mv ${keystoreFile}.new ${keystoreFile}`);
-  await writeOptions(cluster, member, authority);
-  if (!isUnitDown(await readUnitState(guest, unit))) {
+  await writeAndApplySettings(cluster, member, authority);
+  if (!isUnitDown(await readUnitState(guest, systemdUnitName))) {
     await guest.run(nodetoolCommand("reloadssl"));
     if (isNewCertificate) await waitForNewCertificate(guest, member, authority);
   }
@@ -94,35 +94,35 @@ chown ${owner} ${keystoreFile}.new; mv ${keystoreFile}.new ${keystoreFile}`);
 };
 
 /** Writes a member's settings. If its server is running, also applies the live settings and reloads the seeds. */
-export async function writeOptions(
+export async function writeAndApplySettings(
   cluster: CassandraContext,
   member: Member,
-  authority: Authority = cluster.authority,
+  authority: CertificateAuthority = cluster.authority,
 ): Promise<void> {
   const { spec } = cluster;
   const guest = await cluster.guest(member.name);
   const [{ hasHadData }] = await observeDataVolume(guest, spec.owner, member, ":");
   const seeds = seedsForMember(spec.members, member, hasHadData);
   const file = { mode: "600", owner: "cassandra:cassandra" };
-  await guest.write(rackFile, renderRackProperties(spec.options, member.name), file);
+  await guest.write(rackPropertiesFile, renderRackProperties(spec.options, member.name), file);
   const text = renderCassandraYaml(spec, member, authority, seeds);
-  const isRunning = !isUnitDown(await readUnitState(guest, unit));
+  const isRunning = !isUnitDown(await readUnitState(guest, systemdUnitName));
   // Write the file last, so that the next run applies the live settings again if this one is interrupted.
   if (isRunning) await applyLiveSettings(guest, text);
-  const wrote = await guest.write(optionsFile, text, file);
+  const wrote = await guest.write(cassandraYamlPath, text, file);
   if (wrote && isRunning) await guest.run(`${nodetoolCommand("reloadseeds")} || true`);
 }
 
 /** Applies changed settings to a running server with `nodetool`, where possible. `text` is the new cassandra.yaml. */
 async function applyLiveSettings(guest: Guest, text: string): Promise<void> {
-  const previous = await guest.probe(sh`cat ${optionsFile} 2>/dev/null || true`);
-  const changes = liveSettingCommands(parseSettings(previous), parseSettings(text)).map((args) =>
+  const previous = await guest.probe(sh`cat ${cassandraYamlPath} 2>/dev/null || true`);
+  const changes = nodetoolArgsForChanges(parseCassandraYaml(previous), parseCassandraYaml(text)).map((args) =>
     nodetoolCommand(...args),
   );
   if (changes.length > 0) await guest.run(changes.join("\n"));
 }
 
-const waitForNewCertificate = (guest: Guest, { address }: Member, authority: Authority): Promise<void> =>
+const waitForNewCertificate = (guest: Guest, { address }: Member, authority: CertificateAuthority): Promise<void> =>
   waitUntilCertificateIsServed(
     guest,
     authority,

@@ -1,12 +1,12 @@
 import { CommandFailed, isConnectionLost } from "../../errors";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { renderTemplate, requirePlainWord } from "../../member/template";
+import { renderTemplate, requireSafeConfigValue } from "../../member/template";
 
 /** The read-only `nodetool` commands with which a member is polled. */
-export type Query = "status" | "describecluster" | "netstats" | "statusgossip";
+export type NodetoolQuery = "status" | "describecluster" | "netstats" | "statusgossip";
 
-export interface QueryResult {
+export interface NodetoolQueryResult {
   /** The standard output. A query that fails may have printed a part of it. */
   output: string;
   /** The error message, only if the query failed. */
@@ -31,7 +31,7 @@ const jvmOptions = [
 /** Returns a shell script that starts one JVM and runs a `nodetool` query in it for each line of standard input. */
 const sharedJvmScript = (): string =>
   sh`folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT
-printf %s ${renderTemplate(__dirname, "Queries.java", requirePlainWord, { seconds })} >"$folder/Queries.java"
+printf %s ${renderTemplate(__dirname, "Queries.java", requireSafeConfigValue, { seconds })} >"$folder/Queries.java"
 java ${jvmOptions} "$folder/Queries.java"`;
 
 /**
@@ -41,7 +41,7 @@ java ${jvmOptions} "$folder/Queries.java"`;
  * If the shared JVM fails, the ordinary `nodetool` command is run instead. That happens on a member with a custom JMX
  * port or without a Java compiler.
  */
-export async function runQuery(guest: Guest, query: Query): Promise<QueryResult> {
+export async function runNodetoolQuery(guest: Guest, query: NodetoolQuery): Promise<NodetoolQueryResult> {
   const reply = await guest.probe(sharedJvmScript(), `${query}\n`, { keep: true }).catch((error: unknown) => {
     if (!(error instanceof CommandFailed) || isConnectionLost(error)) throw error;
     return "failed\n";

@@ -2,10 +2,10 @@ import { Refused } from "../../errors";
 import type { Guest } from "../../guest/guest";
 import { parseKeyValues, sh } from "../../guest/shell";
 import { isUnitDown, readUnitState } from "../../guest/unit";
-import { rackFile, rackOf, runningOptionsFile, parseSettings } from "./configuration";
+import { rackPropertiesFile, rackOfMember, startupYamlCopyPath, parseCassandraYaml } from "./configuration";
 import type { CassandraContext } from "./cql";
 import { heapSizeInMib } from "./options";
-import { unit } from "./unit";
+import { systemdUnitName } from "./unit";
 
 /** Refuses options that would prevent a server from starting at its next boot. Call it before writing them. */
 export async function refuseUnusableOptions(cluster: CassandraContext, guest: Guest): Promise<void> {
@@ -36,17 +36,17 @@ async function refuseLargeHeap(cluster: CassandraContext, guest: Guest): Promise
  * which values the servers actually use.
  */
 async function refusePlacementChange({ spec: { options } }: CassandraContext, guest: Guest): Promise<void> {
-  if (isUnitDown(await readUnitState(guest, unit))) return;
+  if (isUnitDown(await readUnitState(guest, systemdUnitName))) return;
   const read = (file: string) => guest.probe(sh`cat ${file} 2>/dev/null || true`);
-  const { dc, rack } = parseKeyValues(await read(rackFile));
+  const { dc, rack } = parseKeyValues(await read(rackPropertiesFile));
   const changed = [
     {
       argument: "numTokens",
-      has: parseSettings(await read(runningOptionsFile)).num_tokens,
+      has: parseCassandraYaml(await read(startupYamlCopyPath)).num_tokens,
       wanted: String(options.numTokens),
     },
     { argument: "dataCenter", has: dc, wanted: options.dataCenter },
-    { argument: "availabilityZones", has: rack, wanted: rackOf(options, guest.name) },
+    { argument: "availabilityZones", has: rack, wanted: rackOfMember(options, guest.name) },
   ].find(({ has, wanted }) => has !== undefined && has !== wanted);
   if (!changed) return;
   throw new Refused(

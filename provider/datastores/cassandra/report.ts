@@ -1,28 +1,31 @@
 import type { Guest } from "../../guest/guest";
 import { parseUpstreamVersion, readInstalledVersion } from "../../guest/packages";
 import { isUnitDown, readUnitState } from "../../guest/unit";
-import { reportIfHeldStopped } from "../../member/report";
+import { statusRowIfKeptStopped } from "../../member/report";
 import type { Member } from "../../planning/spec";
-import type { StdinCommand, MemberReport } from "../datastore";
+import type { StdinCommand, MemberStatusRow } from "../datastore";
 import { serverPackage } from "./configuration";
 import {
   cqlshCredentials,
-  findProviderAccount,
+  findWorkingSuperuserLogin,
   cqlshScript,
   executeCql,
-  type Account,
+  type RoleCredentials,
   type CassandraContext,
 } from "./cql";
-import { findClosedToClients, memberNameAt, describeRingView } from "./gates";
+import { findMembersWithClosedCqlPort, memberNameByAddress, describeRingView } from "./gates";
 import { readClusterInfo, type ClusterInfo } from "./nodetool";
-import { unit } from "./unit";
+import { systemdUnitName } from "./unit";
 
 /** Returns a member's row for the `status` command, based on the member's own view of the ring. */
-export async function reportMember(cluster: CassandraContext, { name, address }: Member): Promise<MemberReport> {
+export async function reportMemberStatus(
+  cluster: CassandraContext,
+  { name, address }: Member,
+): Promise<MemberStatusRow> {
   const guest = await cluster.guest(name);
-  const state = await readUnitState(guest, unit);
+  const state = await readUnitState(guest, systemdUnitName);
   const version = parseUpstreamVersion(await readInstalledVersion(guest, serverPackage.name));
-  const held = await reportIfHeldStopped(guest, { unit: state, server: "Cassandra", wanted: cluster.spec.state });
+  const held = await statusRowIfKeptStopped(guest, { unit: state, server: "Cassandra", wanted: cluster.spec.state });
   if (held) return { ...held, version };
   if (isUnitDown(state)) return { role: "down", state, version, wrong: { what: `Cassandra on ${name} is ${state}` } };
   const { told: info, why } = await readClusterInfo(guest);
@@ -42,7 +45,7 @@ export async function reportMember(cluster: CassandraContext, { name, address }:
 
 /** Explains why a member that lists itself as up and normal does not accept clients. Returns undefined if it does. */
 async function describeClosedPort(cluster: CassandraContext, name: string, state: string): Promise<string | undefined> {
-  if ((await findClosedToClients(cluster, [name])).length === 0) return undefined;
+  if ((await findMembersWithClosedCqlPort(cluster, [name])).length === 0) return undefined;
   const why = state === "active" ? "run `sudo nodetool enablebinary` there" : "it is still starting or joining";
   return `the client port is closed on ${name}: ${why}`;
 }
@@ -60,7 +63,7 @@ function describeRingProblem(
   if (unhealthy.length > 0)
     return describeRingView(
       name,
-      unhealthy.map(([address, node]) => [memberNameAt(cluster, address), node]),
+      unhealthy.map(([address, node]) => [memberNameByAddress(cluster, address), node]),
     );
   return schemas > 1 ? `${name} sees ${schemas} schema versions` : undefined;
 }
@@ -77,9 +80,12 @@ export async function cqlStdinCommand(cluster: CassandraContext, guest: Guest): 
   return { command: cqlshScript(member), before: cqlshCredentials(account) };
 }
 
-async function findAdminLogin(cluster: CassandraContext, guest: Guest): Promise<{ member: Member; account: Account }> {
+async function findAdminLogin(
+  cluster: CassandraContext,
+  guest: Guest,
+): Promise<{ member: Member; account: RoleCredentials }> {
   const member = [...cluster.spec.members, ...cluster.leaving].find(({ name }) => name === guest.name)!;
-  const account = await findProviderAccount(guest, member, cluster.authority);
+  const account = await findWorkingSuperuserLogin(guest, member, cluster.authority);
   if (!account)
     throw new Error(
       `cannot log in to Cassandra on ${guest.name}, because it rejects this package's role \`datastores\`. Run \`pulumi up\` to set up that role`,

@@ -1,7 +1,7 @@
 import type { MachineRequirements } from "../../guest/machine";
 import { internodePort, clientPort, serverPackage } from "./configuration";
 import { heapSizeInMib, type Options } from "./options";
-import { unit } from "./unit";
+import { systemdUnitName } from "./unit";
 
 /** The memory needed in addition to the heap, for file buffers and the JVM itself. */
 const offHeapMib = 512;
@@ -14,7 +14,7 @@ export function hostRequirements({ heap }: Pick<Options, "heap">): MachineRequir
   return {
     server: "Cassandra",
     release: "12",
-    unit,
+    unit: systemdUnitName,
     processes: ["CassandraDaemon"],
     packages: [serverPackage.name],
     rivals: ["dse*", "scylla*"],

@@ -1,28 +1,28 @@
 import { allMemberNames } from "../../member/runContext";
-import { fetchUpgrade } from "../../member/upgrade";
-import { configure, serverSoftware, type ActionHandler } from "./prepare";
-import { waitForHealthyRing, findListeningMembers, findServingMembers } from "./gates";
-import { start, drainAndStop } from "./start";
+import { downloadPendingUpgrade } from "../../member/upgrade";
+import { configureMember, cassandraPackageAndUnit, type ActionHandler } from "./prepare";
+import { waitForHealthyRing, findMembersAcceptingClients, findServingMembers } from "./gates";
+import { startMember, drainAndStop } from "./start";
 
 /**
  * Restarts Cassandra on a member, once all other members are up. Any pending resize or package upgrade is applied while
  * Cassandra is stopped.
  */
-export const restart: ActionHandler = async (cluster, member, step) => {
+export const restartMember: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const isSilent = step.argument === "silent";
-  const available = await (isSilent ? findListeningMembers(cluster) : findServingMembers(cluster));
+  const available = await (isSilent ? findMembersAcceptingClients(cluster) : findServingMembers(cluster));
   if (isSilent && available.includes(member.name)) return;
   const others = available.filter((name) => name !== member.name);
   if (!isSilent) await waitForHealthyRing(cluster, [...others, member.name], guest, { idle: true });
   // Recovering an unresponsive server must not depend on a package repository, so its upgrade waits for a later
   // restart.
-  const upgrade = isSilent ? undefined : await fetchUpgrade(cluster, member, serverSoftware);
+  const upgrade = isSilent ? undefined : await downloadPendingUpgrade(cluster, member, cassandraPackageAndUnit);
   await drainAndStop(guest);
-  if (isSilent) await configure(cluster, member, step);
+  if (isSilent) await configureMember(cluster, member, step);
   const failure = await upgrade?.();
   if (step.do === "resize") await cluster.resize!(member);
-  await start(cluster, member, step);
+  await startMember(cluster, member, step);
   const except = allMemberNames(cluster).filter((name) => ![...others, member.name].includes(name));
   await waitForHealthyRing(cluster, [...others, member.name], await cluster.guest(member.name), { except });
   if (failure) throw failure;
@@ -31,11 +31,11 @@ export const restart: ActionHandler = async (cluster, member, step) => {
 /**
  * Changes the flavor of a member's server. If Cassandra is running, it is stopped first and started again afterwards.
  */
-export const resize: ActionHandler = async (cluster, member, step) =>
-  step.argument === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
+export const resizeMemberServer: ActionHandler = async (cluster, member, step) =>
+  step.argument === "idle" ? cluster.resize!(member) : restartMember(cluster, member, step);
 
 /** Stops a member, and rebuilds its server from the desired image. */
-export const rebuild: ActionHandler = async (cluster, member, step) => {
+export const rebuildMemberServer: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   if (step.argument !== "idle") {
     await waitForHealthyRing(cluster, await findServingMembers(cluster), guest, { idle: true });

@@ -1,12 +1,12 @@
 import type { Guest } from "../../guest/guest";
 import { sh, enableUnitScript } from "../../guest/shell";
-import { internodePort, optionsFile, serverPackage } from "./configuration";
+import { internodePort, cassandraYamlPath, serverPackage } from "./configuration";
 
 const retryUnit = "datastores-cassandra-retry.service";
 const retryScript = "/usr/local/lib/datastores/cassandra-retry";
 
 /** A shell command that prints `retry=yes` if the service that retries a failed Cassandra start is enabled. */
-export const printRetryEnabledScript = sh`! systemctl is-enabled --quiet ${retryUnit} 2>/dev/null || echo retry=yes`;
+export const startRetryEnabledCheckScript = sh`! systemctl is-enabled --quiet ${retryUnit} 2>/dev/null || echo retry=yes`;
 
 /**
  * Returns a boot script that retries a failed Cassandra start as soon as a seed is reachable.
@@ -17,8 +17,8 @@ export const printRetryEnabledScript = sh`! systemctl is-enabled --quiet ${retry
  * The script retries only once per boot, and not at all after `pulumi up` has started the member. Unlimited retries
  * would keep the member starting forever, which would block the `pulumi up` that repairs the seeds.
  */
-export const renderRetryScript = (
-  options = optionsFile,
+export const renderStartRetryScript = (
+  options = cassandraYamlPath,
   startedByRun = "/run/datastores/let-start",
 ): string => `#!/bin/bash
 unit=${serverPackage.name}.service
@@ -58,8 +58,8 @@ WantedBy=multi-user.target
 `;
 
 /** Installs the systemd service that retries a failed Cassandra start after a boot. It first runs at the next boot. */
-export async function installRetryService(guest: Guest): Promise<void> {
-  await guest.write(retryScript, renderRetryScript(), { mode: "0755" });
+export async function installStartRetryService(guest: Guest): Promise<void> {
+  await guest.write(retryScript, renderStartRetryScript(), { mode: "0755" });
   await guest.write(`/etc/systemd/system/${retryUnit}`, unitText);
   await guest.run(enableUnitScript(retryUnit));
 }

@@ -1,25 +1,25 @@
 import { Refused } from "../../errors";
 import {
-  checkAllMembersObserved,
+  checkAllMemberStatesKnown,
   firstRefusal,
   checkNoDataMissing,
-  checkNoForeignVolume,
-  checkOthersAreServing,
+  checkNoUnrecognizedVolume,
+  checkOtherMembersAreServing,
   type SafetyRule as RuleOf,
 } from "../../member/rules";
-import { namesOf, namesWhere, statusesWhere, type Statuses as StatusesOf } from "../../member/status";
+import { namesFromStatuses, memberNamesWhere, statusesWhere, type Statuses as StatusesOf } from "../../member/status";
 import type { Membership as BaseMembership } from "../../member/membership";
 import { recreateMemberAdvice, type MajorUpgrade } from "../../planning/versions";
 import {
   maxReplicationFactor,
   describeMembers,
   ownsTokens,
-  statusCodesOf,
+  nodetoolStatusCodesFor,
   isServing,
-  ringStatesOf,
+  ringStatesByMember,
   runningMembers,
   type Status,
-  type RingState,
+  type MemberRingState,
   type RunningStatus,
 } from "./status";
 
@@ -34,10 +34,10 @@ type Rule = RuleOf<Membership>;
  * Checks whether it is safe to change the cluster. Returns the error of the first rule that fails, or undefined. The
  * rules are ordered so that users see first the problem that they must fix first.
  */
-export function checkSafety(membership: Membership): Refused | undefined {
+export function checkSafetyRules(membership: Membership): Refused | undefined {
   const rules: Rule[] = [
-    () => checkAllMembersObserved(membership, describeMembers, (status) => willBeRestarted(status, membership)),
-    () => checkNoForeignVolume(membership.counted, describeMembers),
+    () => checkAllMemberStatesKnown(membership, describeMembers, (status) => willBeRestarted(status, membership)),
+    () => checkNoUnrecognizedVolume(membership.counted, describeMembers),
     () => checkNoDataMissing(membership, describeMembers, namesInRingState(membership.counted, "serves", "returns")),
     checkSingleRing,
     checkNoUnknownDeadNodes,
@@ -63,9 +63,9 @@ const willBeRestarted = (status: Status, { staying }: Membership): boolean =>
   "withdrawn" in status && staying.some(([, each]) => each === status);
 
 /** Returns the names of the members that are in one of these ring states. */
-function namesInRingState(statuses: StatusesOf<Status>, ...states: RingState[]): string[] {
-  const ringStates = ringStatesOf(statuses);
-  return namesOf(statuses).filter((name) => states.includes(ringStates.get(name)!));
+function namesInRingState(statuses: StatusesOf<Status>, ...states: MemberRingState[]): string[] {
+  const ringStates = ringStatesByMember(statuses);
+  return namesFromStatuses(statuses).filter((name) => states.includes(ringStates.get(name)!));
 }
 
 /**
@@ -80,7 +80,7 @@ const findMissingOwners = ({ counted, forgotten }: Membership): string[] =>
 /** Refuses if the serving members are in different rings, or if they see a live node that is not a member. */
 const checkSingleRing: Rule = ({ counted, forgotten }) => {
   const serving = runningMembers(counted).filter(([, view]) => isServing(view));
-  const known = [...namesOf(counted), ...forgotten];
+  const known = [...namesFromStatuses(counted), ...forgotten];
   const mismatched = serving.filter(
     ([, { ring }]) =>
       Object.entries(ring).some(([name, letters]) => !known.includes(name) && !letters.startsWith("D")) ||
@@ -98,7 +98,7 @@ const checkSingleRing: Rule = ({ counted, forgotten }) => {
  * Refuses if the ring lists a down node that is not a member. Only a user can confirm that the node is gone for good.
  */
 const checkNoUnknownDeadNodes: Rule = ({ counted, forgotten }) => {
-  const known = [...namesOf(counted), ...forgotten];
+  const known = [...namesFromStatuses(counted), ...forgotten];
   const observers = runningMembers(counted).filter(
     ([, view]) => isServing(view) && Object.keys(view.ring).some((name) => !known.includes(name)),
   );
@@ -122,7 +122,9 @@ const removeNodeInstructions = (states: string[], on: string): string =>
  * Refuses if the `forget` argument declares a member permanently gone, but the ring sees it as up and taking writes.
  */
 const checkForgottenAreDown: Rule = ({ counted, forgotten }) => {
-  const alive = forgotten.filter((name) => statusCodesOf(counted, name).some((letters) => !letters.startsWith("D")));
+  const alive = forgotten.filter((name) =>
+    nodetoolStatusCodesFor(counted, name).some((letters) => !letters.startsWith("D")),
+  );
   return (
     alive.length > 0 &&
     new Refused(
@@ -153,7 +155,7 @@ const checkSafeToBootstrap: Rule = ({ counted, staying }) => {
   return new Refused(
     "cannot bootstrap a new ring while another member is running or has data",
     describeMembers(counted),
-    `bring back a member of the ring that ${namesOf(holders).join(", ")} belonged to, by starting its server or attaching its volume. To discard the data instead, delete the servers and volumes of ${namesOf(holders).join(", ")} with \`openstack server delete\` and \`openstack volume delete\`. Then run \`pulumi refresh\` and \`pulumi up\``,
+    `bring back a member of the ring that ${namesFromStatuses(holders).join(", ")} belonged to, by starting its server or attaching its volume. To discard the data instead, delete the servers and volumes of ${namesFromStatuses(holders).join(", ")} with \`openstack server delete\` and \`openstack volume delete\`. Then run \`pulumi refresh\` and \`pulumi up\``,
   );
 };
 
@@ -167,7 +169,7 @@ const checkReplicaQuorumSurvives: Rule = (membership) => {
   // A lost member that has some data is exempt. Either an earlier run passed this check and started streaming to it, or
   // it finished joining and the run was interrupted before its volume was marked.
   const mayHaveData = (status: Status) => status.is !== "down" || status.data;
-  const isRestoreInProgress = lost.length === 1 && namesWhere(counted, mayHaveData).includes(lost[0]!);
+  const isRestoreInProgress = lost.length === 1 && memberNamesWhere(counted, mayHaveData).includes(lost[0]!);
   const serving = runningMembers(counted).filter(([, status]) => isServing(status));
   const copies = Math.min(...serving.map(([, { fewest = Infinity, own }]) => Math.min(fewest, own)));
   if (lost.length === 0 || isRestoreInProgress || lost.length <= Math.floor(copies / 2)) return undefined;
@@ -183,7 +185,7 @@ const checkReplicaQuorumSurvives: Rule = (membership) => {
 const checkNoDecommissionDuringRestore: Rule = (membership) => {
   const { counted } = membership;
   const lost = findMissingOwners(membership);
-  const decommissioning = namesWhere(counted, (status) => status.is === "up" && status.state === "leaving");
+  const decommissioning = memberNamesWhere(counted, (status) => status.is === "up" && status.state === "leaving");
   if (lost.length === 0 || decommissioning.length === 0) return undefined;
   return new Refused(
     "cannot restore a lost member while another member is decommissioning",
@@ -200,8 +202,8 @@ const checkRepairReachesAll: Rule = (membership) => {
   const { counted } = membership;
   const lost = findMissingOwners(membership);
   const isSeenAsDown = (status: Status, name: string) =>
-    isServing(status) && statusCodesOf(counted, name).some((letters) => !letters.startsWith("U"));
-  const seenAsDown = namesWhere(counted, isSeenAsDown);
+    isServing(status) && nodetoolStatusCodesFor(counted, name).some((letters) => !letters.startsWith("U"));
+  const seenAsDown = memberNamesWhere(counted, isSeenAsDown);
   if (lost.length === 0 || seenAsDown.length === 0) return undefined;
   return new Refused(
     "cannot restore a lost member until all other members see each other as up",
@@ -224,7 +226,7 @@ const checkAtMostOneOrphan: Rule = ({ counted, staying }) => {
   const [running] = namesInRingState(counted, "serves");
   return new Refused(
     "cannot add several members that have data but are unknown to the running ring",
-    `${describeMembers(counted)}; the ring of ${running} does not include ${namesOf(orphans).join(", ")}`,
+    `${describeMembers(counted)}; the ring of ${running} does not include ${namesFromStatuses(orphans).join(", ")}`,
     `decide which data is correct; \`sudo nodetool status\` on ${running} shows the running ring. To keep the running ring, do this for each stopped member, one at a time: ${recreateMemberAdvice}. To keep the stopped members' data, run \`sudo systemctl stop cassandra\` on the running members and move /var/lib/datastore/cassandra aside there`,
   );
 };
@@ -246,7 +248,7 @@ const checkRingExistsToForget: Rule = ({ counted, forgotten }) =>
 const checkEnoughMembersForReplicas: Rule = ({ counted, staying, leaving }) => {
   const copies = maxReplicationFactor(counted);
   const isTokenOwner = (_: Status, name: string) => ownsTokens(counted, name);
-  if (namesWhere(leaving, isTokenOwner).length === 0 || staying.length >= copies) return undefined;
+  if (memberNamesWhere(leaving, isTokenOwner).length === 0 || staying.length >= copies) return undefined;
   return new Refused(
     "cannot have fewer members than a keyspace's replication factor",
     `a keyspace has replication factor ${copies}, but only ${staying.length} ${staying.length === 1 ? "member" : "members"} would remain; ${describeMembers(counted)}`,
@@ -287,22 +289,22 @@ const formatGib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} Gi
 
 /** Refuses to replace a server while another member is not serving, because some rows would lose their quorum. */
 const checkOthersServeBeforeReplace: Rule = ({ counted, staying, replaced }) => {
-  const notServing = namesWhere(staying, (status, name) => !replaced.includes(name) && !isServing(status));
-  return replaced.length > 0 && checkOthersAreServing(notServing, describeMembers(counted));
+  const notServing = memberNamesWhere(staying, (status, name) => !replaced.includes(name) && !isServing(status));
+  return replaced.length > 0 && checkOtherMembersAreServing(notServing, describeMembers(counted));
 };
 
 /**
  * Refuses to stream data between different major versions, because the older one cannot read the newer SSTables.
  * `movers` are the members that would send or receive data.
  */
-export function checkStreamingVersions(
+export function checkNoCrossVersionStreaming(
   { upgrades, counted }: { upgrades: Record<string, MajorUpgrade>; counted: StatusesOf<Status> },
   movers: string[],
 ): Refused | undefined {
   const serving = runningMembers(counted).filter(([, status]) => isServing(status));
   const versions = new Set(serving.flatMap(([, { version }]) => version ?? []));
   const isMixed = versions.size > 1;
-  const changes = namesOf(serving).flatMap((name) =>
+  const changes = namesFromStatuses(serving).flatMap((name) =>
     upgrades[name] ? [`${name} would be upgraded to ${upgrades[name].to}`] : [],
   );
   if (movers.length === 0 || (changes.length === 0 && !isMixed)) return undefined;

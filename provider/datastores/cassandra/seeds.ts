@@ -19,13 +19,13 @@ export const seedsForMember = <Member extends { name: string }>(
  * Returns the replication factor of the system keyspaces for a cluster size: one replica per member, up to three. With
  * fewer replicas, losing one member could block logins.
  */
-export const authReplicas = (members: number): number => Math.min(3, members);
+export const authReplicationFactor = (members: number): number => Math.min(3, members);
 
 /**
  * Returns the steps that change the replication factor of `system_auth` from `from` to `to`. Each step changes it by
  * one, so that the old and new quorums overlap. Logins therefore always see the latest roles and passwords.
  */
-export function planAuthReplicas(from: number, to: number, on: string): Step<"secure">[] {
+export function planAuthReplicationChange(from: number, to: number, on: string): Step<"secure">[] {
   const direction = Math.sign(to - from);
   return Array.from({ length: Math.abs(to - from) }, (_, index) => {
     const copies = from + direction * (index + 1);

@@ -1,6 +1,6 @@
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { mountPoint, writtenByFileName } from "../../guest/volume";
+import { mountPoint, dataVersionFileName } from "../../guest/volume";
 
 /**
  * The name of a file at the root of the data volume. It records the oldest Cassandra major version that may have
@@ -9,7 +9,7 @@ import { mountPoint, writtenByFileName } from "../../guest/volume";
 export const sstableVersionFile = ".files";
 const path = `${mountPoint}/${sstableVersionFile}`;
 
-const recordVersionScript = sh`cp ${mountPoint}/${writtenByFileName} ${path}.new && sync ${path}.new && mv ${path}.new ${path}`;
+const recordVersionScript = sh`cp ${mountPoint}/${dataVersionFileName} ${path}.new && sync ${path}.new && mv ${path}.new ${path}`;
 
 /** Records the running Cassandra version as the one that wrote a member's SSTables, unless one is already recorded. */
 export const recordInitialSstableVersion = (guest: Guest): Promise<string> =>

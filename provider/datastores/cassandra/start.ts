@@ -1,33 +1,33 @@
 import { Refused } from "../../errors";
-import { eventually } from "../../eventually";
-import { allowStartScript } from "../../guest/guard";
+import { waitUntil } from "../../waiting";
+import { allowUnverifiedStartScript } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
 import { sh, enableUnitScript } from "../../guest/shell";
 import { measureVolumeIo } from "../../guest/traffic";
 import { isUnitConfirmedStopped, readUnitState } from "../../guest/unit";
-import { observeDataVolume, writeMarker, clearStoppedMark } from "../../guest/volume";
+import { observeDataVolume, writeVolumeMarker, clearMemberStoppedMark } from "../../guest/volume";
 import { allMemberNames } from "../../member/runContext";
 import { refuseIfVersionDiffersFromCluster } from "../../member/versions";
 import type { Member } from "../../planning/spec";
-import { dataPath, optionsFile, renderCassandraYaml, serverPackage } from "./configuration";
+import { dataPath, cassandraYamlPath, renderCassandraYaml, serverPackage } from "./configuration";
 import type { CassandraContext } from "./cql";
 import { recordInitialSstableVersion } from "./sstableVersion";
-import { waitForHealthyRing, findListeningMembers, throwIfServerExited, startTimeoutSeconds } from "./gates";
-import { writeOptions, type ActionHandler } from "./prepare";
+import { waitForHealthyRing, findMembersAcceptingClients, throwIfServerExited, startTimeoutSeconds } from "./gates";
+import { writeAndApplySettings, type ActionHandler } from "./prepare";
 import { stallTimeoutSeconds } from "./streams";
-import { oneTimeJvmOptionsFile, unit } from "./unit";
+import { oneTimeJvmOptionsFile, systemdUnitName } from "./unit";
 
 /** Starts the server with systemd, and enables it at boot. `oneTimeOptions` are JVM options for this start only. */
 export async function startServer(guest: Guest, oneTimeOptions = ""): Promise<void> {
   const options = `JVM_EXTRA_OPTS=${oneTimeOptions}`;
   await guest.run(
     [
-      allowStartScript,
+      allowUnverifiedStartScript,
       sh`[ -d ${dataPath} ] || install -d -o cassandra -g cassandra -m 750 ${dataPath}`,
       oneTimeOptions === "" ? sh`rm -f ${oneTimeJvmOptionsFile}` : sh`echo ${options} >${oneTimeJvmOptionsFile}`,
-      enableUnitScript(unit),
-      sh`systemctl reset-failed ${unit} 2>/dev/null || true`,
-      sh`systemctl start --no-block ${unit}`,
+      enableUnitScript(systemdUnitName),
+      sh`systemctl reset-failed ${systemdUnitName} 2>/dev/null || true`,
+      sh`systemctl start --no-block ${systemdUnitName}`,
     ].join("\n"),
   );
 }
@@ -36,32 +36,32 @@ export async function startServer(guest: Guest, oneTimeOptions = ""): Promise<vo
  * Records on a member's volume that the member has joined the ring. From then on Cassandra starts at boot, unless its
  * data directory is empty.
  */
-export async function markAsMember(cluster: CassandraContext, member: Member): Promise<void> {
+export async function markMemberAsJoined(cluster: CassandraContext, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
   await recordInitialSstableVersion(guest);
-  await writeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
-  await writeOptions(cluster, member);
+  await writeVolumeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
+  await writeAndApplySettings(cluster, member);
 }
 
 /** Bootstraps a ring of one member, which is its own seed. No other member may be running or have data. */
-export const bootstrap: ActionHandler = async (cluster, member) => {
+export const bootstrapRing: ActionHandler = async (cluster, member) => {
   await refuseIfOthersRunOrHaveData(cluster, member.name);
   const guest = await cluster.guest(member.name);
   await refuseIfVersionDiffersFromCluster(cluster, member, serverPackage);
-  await guest.write(optionsFile, renderCassandraYaml(cluster.spec, member, cluster.authority, [member]), {
+  await guest.write(cassandraYamlPath, renderCassandraYaml(cluster.spec, member, cluster.authority, [member]), {
     mode: "600",
     owner: "cassandra:cassandra",
   });
   await startServer(guest);
   await waitForHealthyRing(cluster, [member.name], guest);
-  await markAsMember(cluster, member);
+  await markMemberAsJoined(cluster, member);
 };
 
 /** Refuses to bootstrap while another member is running or has data, because two separate rings would accept writes. */
 async function refuseIfOthersRunOrHaveData(cluster: CassandraContext, first: string): Promise<void> {
   for (const other of [...cluster.spec.members, ...cluster.leaving].filter(({ name }) => name !== first)) {
     const guest = await cluster.guest(other.name);
-    const state = await readUnitState(guest, unit);
+    const state = await readUnitState(guest, systemdUnitName);
     const [{ hasHadData }] = await observeDataVolume(guest, cluster.spec.owner, other, ":");
     if (!isUnitConfirmedStopped(state) || hasHadData)
       throw new Refused(
@@ -73,17 +73,17 @@ async function refuseIfOthersRunOrHaveData(cluster: CassandraContext, first: str
 }
 
 /** Starts a member that already has its data, and waits until the ring sees it as up. */
-export const start: ActionHandler = async (cluster, member) => {
+export const startMember: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   await refuseIfVersionDiffersFromCluster(cluster, member, serverPackage);
-  await clearStoppedMark(guest, cluster.spec.owner, member);
-  await writeOptions(cluster, member);
+  await clearMemberStoppedMark(guest, cluster.spec.owner, member);
+  await writeAndApplySettings(cluster, member);
   await startServer(guest);
   await waitForStart(guest);
   const others = allMemberNames(cluster).filter((name) => name !== member.name);
   await waitForHealthyRing(cluster, [member.name], guest, { except: others });
   // The other members may still see it as down for a while.
-  const listeningNames = await findListeningMembers(cluster);
+  const listeningNames = await findMembersAcceptingClients(cluster);
   await waitForHealthyRing(cluster, listeningNames, guest, {
     except: others.filter((name) => !listeningNames.includes(name)),
   });
@@ -91,19 +91,19 @@ export const start: ActionHandler = async (cluster, member) => {
 
 /** Waits until a server has replayed its commit log and accepts clients. It times out only if disk activity stops. */
 const waitForStart = (guest: Guest): Promise<void> =>
-  eventually(
+  waitUntil(
     `Cassandra on ${guest.name} to start`,
     { seconds: stallTimeoutSeconds, every: 2000, log: guest.log, progress: () => measureVolumeIo(guest) },
     async () => {
       await throwIfServerExited(guest);
-      return (await readUnitState(guest, unit)) === "active" || "it does not listen for clients yet";
+      return (await readUnitState(guest, systemdUnitName)) === "active" || "it does not listen for clients yet";
     },
   );
 
 /** Stops a server, after disconnecting its clients and flushing its data to disk with `nodetool drain`. */
 export async function drainAndStop(guest: Guest): Promise<void> {
   await guest.run(
-    sh`systemctl is-active --quiet ${unit} && timeout ${startTimeoutSeconds} sh -c 'nodetool disablebinary && nodetool drain' >/dev/null 2>&1 || true
-timeout ${startTimeoutSeconds} systemctl stop ${unit}`,
+    sh`systemctl is-active --quiet ${systemdUnitName} && timeout ${startTimeoutSeconds} sh -c 'nodetool disablebinary && nodetool drain' >/dev/null 2>&1 || true
+timeout ${startTimeoutSeconds} systemctl stop ${systemdUnitName}`,
   );
 }

@@ -1,13 +1,13 @@
 import {
-  describeMarker,
-  describeUncertainState,
+  describeVolumeMarker,
+  describeNeitherUpNorDown,
   summarizeMembers,
   type CommonHostStatus as PreparedMember,
   type DatastoreStatus,
   type Statuses as StatusesOf,
 } from "../../member/status";
 
-export interface CommonStatus extends PreparedMember {
+export interface HostStatus extends PreparedMember {
   held?: true;
   /** Set if the member needs `nodetool cleanup`, because other members have joined since its last cleanup. */
   surplus?: true;
@@ -49,7 +49,7 @@ export interface RingView {
 /**
  * A Cassandra member's observed status. A member that has data but not the `hasHadData` flag did not finish joining.
  */
-export type Status = DatastoreStatus<CommonStatus, RingView>;
+export type Status = DatastoreStatus<HostStatus, RingView>;
 
 export type RunningStatus = Extract<Status, { is: "up" }>;
 export type Statuses = StatusesOf<Status>;
@@ -61,7 +61,7 @@ export const runningMembers = (statuses: Statuses): [name: string, view: Running
 export const isServing = (status: Status): boolean => status.is === "up" && status.state === "normal";
 
 /** A member's state in the Cassandra ring, as derived from the statuses of all members. */
-export type RingState =
+export type MemberRingState =
   /** The member owns its share of the data and serves clients. */
   | "serves"
   /** The member has its data, and only needs to start or to find the other members. */
@@ -78,24 +78,24 @@ export type RingState =
   | "hidden";
 
 /** Returns the status codes, such as `UN`, that the serving members report for one member. */
-export const statusCodesOf = (statuses: Statuses, name: string): string[] =>
+export const nodetoolStatusCodesFor = (statuses: Statuses, name: string): string[] =>
   runningMembers(statuses).flatMap(([, view]) =>
     isServing(view) && view.ring[name] !== undefined ? [view.ring[name]] : [],
   );
 
 /** Checks whether a member owns tokens: a serving member lists it in the ring, and not as joining. */
 export const ownsTokens = (statuses: Statuses, name: string): boolean =>
-  statusCodesOf(statuses, name).some((letters) => !letters.endsWith("J"));
+  nodetoolStatusCodesFor(statuses, name).some((letters) => !letters.endsWith("J"));
 
 /** Returns each member's state in the ring, such as serving, new or lost, keyed by member name. */
-export function ringStatesOf(statuses: Statuses): Map<string, RingState> {
+export function ringStatesByMember(statuses: Statuses): Map<string, MemberRingState> {
   const isRunning = statuses.some(([, status]) => isServing(status));
   return new Map(
     statuses.map(([name, status]) => [name, ringStateOf(status, { isRunning, hasPlace: ownsTokens(statuses, name) })]),
   );
 }
 
-function ringStateOf(status: Status, ring: { isRunning: boolean; hasPlace: boolean }): RingState {
+function ringStateOf(status: Status, ring: { isRunning: boolean; hasPlace: boolean }): MemberRingState {
   if (!("installed" in status) || status.is === "silent") return "hidden";
   if (isServing(status)) return "serves";
   if (hasLeftRing(status, ring)) return status.is === "down" ? "left" : "leaves";
@@ -106,7 +106,7 @@ function ringStateOf(status: Status, ring: { isRunning: boolean; hasPlace: boole
 }
 
 /** Checks whether a member used to be in the ring and no longer is. */
-const hasLeftRing = ({ left, hasHadData }: CommonStatus, ring: { isRunning: boolean; hasPlace: boolean }): boolean =>
+const hasLeftRing = ({ left, hasHadData }: HostStatus, ring: { isRunning: boolean; hasPlace: boolean }): boolean =>
   left || (hasHadData && ring.isRunning && !ring.hasPlace);
 
 /** Returns the highest replication factor that any running member reports. */
@@ -118,8 +118,8 @@ export const describeMembers = (statuses: Statuses): string => summarizeMembers(
 
 function describeMember(status: Status): string {
   if (status.is === "up") return describeRunningMember(status);
-  if (status.is !== "down") return describeUncertainState(status);
-  return `${describeDownMember(status)}${describeMarker(status)}`;
+  if (status.is !== "down") return describeNeitherUpNorDown(status);
+  return `${describeDownMember(status)}${describeVolumeMarker(status)}`;
 }
 
 function describeDownMember({ data, hasHadData }: Extract<Status, { is: "down" }>): string {

@@ -1,14 +1,14 @@
-import { eventually, type Progress } from "../../eventually";
+import { waitUntil, type ProgressCounters } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import { measureVolumeIo } from "../../guest/traffic";
 import { readUnitState } from "../../guest/unit";
-import { queryOutput } from "./nodetool";
-import { unit } from "./unit";
+import { readNodetoolOutput } from "./nodetool";
+import { systemdUnitName } from "./unit";
 
 /** The seconds without progress after which a long operation, such as a join, times out. */
 export const stallTimeoutSeconds = 1800;
 
-const netstats = (guest: Guest): Promise<string> => queryOutput("netstats", guest);
+const netstats = (guest: Guest): Promise<string> => readNodetoolOutput("netstats", guest);
 
 /**
  * Returns a server's mode, such as `NORMAL`, `JOINING` or `DECOMMISSION_FAILED`. It is empty if there is no response.
@@ -20,14 +20,15 @@ export const readOperationMode = async (guest: Guest): Promise<string> =>
  * Checks whether a server is still joining, or has failed to join. `nodetool status` does not show this, because a
  * server that replaces a lost member lists itself as up and normal before it has any data.
  */
-export const isJoining = async (guest: Guest): Promise<boolean> =>
-  (await readUnitState(guest, unit)) === "activating" && (await readOperationMode(guest)).startsWith("JOINING");
+export const isJoiningRing = async (guest: Guest): Promise<boolean> =>
+  (await readUnitState(guest, systemdUnitName)) === "activating" &&
+  (await readOperationMode(guest)).startsWith("JOINING");
 
 /**
  * Returns the counters that show whether a member's streaming makes progress: the MiB streamed and the disk I/O. Disk
  * I/O is included because indexes are built after the streams end.
  */
-export async function readStreamProgress(guest: Guest): Promise<Progress> {
+export async function readStreamProgress(guest: Guest): Promise<ProgressCounters> {
   const streams = [...(await netstats(guest)).matchAll(/(\d+) bytes total\. Already .*, (\d+) bytes total/g)];
   const totalMib = (group: number) => Math.round(streams.reduce((sum, each) => sum + Number(each[group]), 0) / 2 ** 20);
   return {
@@ -38,7 +39,7 @@ export async function readStreamProgress(guest: Guest): Promise<Progress> {
 
 /** Waits until a member has no active streams. The wait times out only if the streams stall. */
 export const waitForStreams = (guest: Guest): Promise<void> =>
-  eventually(
+  waitUntil(
     `the streams on ${guest.name} to finish`,
     { seconds: stallTimeoutSeconds, every: 5000, log: guest.log, progress: () => readStreamProgress(guest) },
     async () => {

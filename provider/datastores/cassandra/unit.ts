@@ -2,11 +2,18 @@ import { installStartGuard } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import type { CassandraContext } from "./cql";
-import { dataDirectory, optionsFile, clientPort, rackFile, runningOptionsFile, serverPackage } from "./configuration";
+import {
+  dataDirectoryName,
+  cassandraYamlPath,
+  clientPort,
+  rackPropertiesFile,
+  startupYamlCopyPath,
+  serverPackage,
+} from "./configuration";
 import { heapSizeInMib } from "./options";
-import { installRetryService } from "./retryService";
+import { installStartRetryService } from "./retryService";
 
-export const unit = `${serverPackage.name}.service`;
+export const systemdUnitName = `${serverPackage.name}.service`;
 /** The file with JVM options for a single start. It is under /run, so a reboot removes it. */
 export const oneTimeJvmOptionsFile = "/run/datastores/once";
 
@@ -42,7 +49,7 @@ LimitMEMLOCK=infinity
 LimitAS=infinity
 Environment=${heapSizes(heap)}
 EnvironmentFile=-${oneTimeJvmOptionsFile}
-ExecStart=/bin/sh -c 'exec /usr/sbin/cassandra -f -Dcassandra.config=file://${optionsFile} -Dcassandra-rackdc.properties=file://${rackFile} ${minProcessorsOption}'
+ExecStart=/bin/sh -c 'exec /usr/sbin/cassandra -f -Dcassandra.config=file://${cassandraYamlPath} -Dcassandra-rackdc.properties=file://${rackPropertiesFile} ${minProcessorsOption}'
 ExecStartPost=/bin/bash -c 'while kill -0 $MAINPID 2>/dev/null; do (exec 3<>/dev/tcp/${address}/${clientPort}) 2>/dev/null && exit; sleep 1; done; exit 1'
 SuccessExitStatus=143
 
@@ -54,16 +61,16 @@ WantedBy=multi-user.target
  * Installs Cassandra's systemd unit, without affecting a running server. It also installs a check that prevents a start
  * on the wrong volume, and a service that retries a failed start after a boot.
  */
-export async function installGuardedUnit(cluster: CassandraContext, guest: Guest, address: string): Promise<void> {
-  await guest.write(`/etc/systemd/system/${unit}`, unitText(cluster.spec.options.heap, address));
-  const snapshotOptions = `mkdir -p /run/datastores; cp ${optionsFile} ${runningOptionsFile}`;
-  await installStartGuard(guest, unit, {
+export async function installSystemdUnit(cluster: CassandraContext, guest: Guest, address: string): Promise<void> {
+  await guest.write(`/etc/systemd/system/${systemdUnitName}`, unitText(cluster.spec.options.heap, address));
+  const snapshotOptions = `mkdir -p /run/datastores; cp ${cassandraYamlPath} ${startupYamlCopyPath}`;
+  await installStartGuard(guest, systemdUnitName, {
     server: serverPackage.name,
     user: "cassandra",
-    configured: optionsFile,
-    data: `${dataDirectory}/data`,
+    configured: cassandraYamlPath,
+    data: `${dataDirectoryName}/data`,
     first: `/bin/sh -c "${snapshotOptions}"`,
   });
-  await installRetryService(guest);
+  await installStartRetryService(guest);
   await guest.run(sh`systemctl daemon-reload`);
 }

@@ -1,11 +1,16 @@
-import { commonApprovalRules, disruptive, unrestricted, type ApprovalRules } from "../../planning/approval";
+import {
+  commonApprovalRules,
+  approvalRequiredUnlessResuming,
+  approvalNeverRequired,
+  type ApprovalRules,
+} from "../../planning/approval";
 import type { Action } from "./plan";
 
 /** Says, for each kind of step, whether `pulumi up` may run it even though the preview did not list it. */
-export const approval: ApprovalRules<Action> = {
+export const actionApprovalRules: ApprovalRules<Action> = {
   ...commonApprovalRules,
-  recover: disruptive,
+  recover: approvalRequiredUnlessResuming,
   // Only members outside the primary component are stopped, and those serve no client.
-  stop: unrestricted,
-  upgrade: unrestricted,
+  stop: approvalNeverRequired,
+  upgrade: approvalNeverRequired,
 };

@@ -1,17 +1,17 @@
-import { withAssumedVersion } from "../../planning/versions";
+import { fillInMissingVersion } from "../../planning/versions";
 import { differingKeys } from "../../document/unknowns";
 import type { ArgumentChange } from "../datastore";
-import { needsRestart } from "./settings/dynamic";
+import { optionNeedsRestart } from "./settings/dynamic";
 import type { Options } from "./options";
 import { splitProviderOptions } from "./settings/providerOptions";
-import { normalizeOptionLine, baseOptionName, settingLine } from "./settings/spelling";
+import { normalizeOptionLine, optionNameWithoutPrefixes, formatSettingLine } from "./settings/spelling";
 import type { Status } from "./status";
 
 /**
  * Returns a member's status, updated to show a change of members, settings or passwords that is not applied yet. Adding
  * or removing a member affects every member, because each option file lists the whole cluster.
  */
-export function withPendingChange(status: Status, { passwords, ...change }: ArgumentChange<Options>): Status {
+export function statusWithPendingChange(status: Status, { passwords, ...change }: ArgumentChange<Options>): Status {
   const updated = withPendingConfiguration(status, change);
   return passwords === undefined || updated.is !== "up" ? updated : { ...updated, secured: false, passwords };
 }
@@ -19,16 +19,18 @@ export function withPendingChange(status: Status, { passwords, ...change }: Argu
 function withPendingConfiguration(status: Status, { members, options }: ArgumentChange<Options>): Status {
   const changedKeys = options ? changedSettings(options.was, options.wanted) : [];
   if (!("configured" in status)) return status;
-  const updated = withAssumedVersion(status, options?.was);
+  const updated = fillInMissingVersion(status, options?.was);
   if (!(members || changedKeys.length > 0)) return updated;
   const vendor = options?.wanted.vendor;
-  const summary = changedKeys.map((key) => `${key} ${needsRestart(key, vendor) ? "at a restart" : "live"}`).join(", ");
+  const summary = changedKeys
+    .map((key) => `${key} ${optionNeedsRestart(key, vendor) ? "at a restart" : "live"}`)
+    .join(", ");
   return {
     ...updated,
     configured: false,
     ...(summary !== "" && { settings: summary }),
     ...(status.is === "up" && {
-      current: status.current !== false && !changedKeys.some((key) => needsRestart(key, vendor)),
+      current: status.current !== false && !changedKeys.some((key) => optionNeedsRestart(key, vendor)),
     }),
   };
 }
@@ -37,7 +39,10 @@ function withPendingConfiguration(status: Status, { members, options }: Argument
 function normalizedSettings({ configuration }: Options): Record<string, string> {
   const { settings, parts } = splitProviderOptions(configuration);
   return Object.fromEntries([
-    ...settings.map(([key, value]) => [baseOptionName(key), normalizeOptionLine(settingLine(key, value))]),
+    ...settings.map(([key, value]) => [
+      optionNameWithoutPrefixes(key),
+      normalizeOptionLine(formatSettingLine(key, value)),
+    ]),
     ...parts,
   ]);
 }

@@ -9,7 +9,7 @@ export interface GaleraGuest extends Guest {
 }
 
 /** Adds the database vendor's commands and paths to a connection. */
-export const galeraGuest = ({ name, probe, run, write, log }: Guest, vendor: Vendor): GaleraGuest => ({
+export const toGaleraGuest = ({ name, probe, run, write, log }: Guest, vendor: Vendor): GaleraGuest => ({
   name,
   probe,
   run,
@@ -19,13 +19,13 @@ export const galeraGuest = ({ name, probe, run, write, log }: Guest, vendor: Ven
 });
 
 /** Connects to a member of a Galera cluster. */
-export const guestOf = async (
+export const connectToMember = async (
   cluster: Pick<RunContext<Options>, "guest" | "spec">,
   name: string,
-): Promise<GaleraGuest> => galeraGuest(await cluster.guest(name), vendors[cluster.spec.options.vendor]);
+): Promise<GaleraGuest> => toGaleraGuest(await cluster.guest(name), vendors[cluster.spec.options.vendor]);
 
 /** Connects to all members except the named one. This includes members that are being removed. */
-export function otherGuestsOf(cluster: RunContext<Options>, name: string): Promise<GaleraGuest[]> {
+export function connectToOtherMembers(cluster: RunContext<Options>, name: string): Promise<GaleraGuest[]> {
   const others = allMemberNames(cluster).filter((other) => other !== name);
-  return Promise.all(others.map((other) => guestOf(cluster, other)));
+  return Promise.all(others.map((other) => connectToMember(cluster, other)));
 }

@@ -1,45 +1,45 @@
 import type { Datastore } from "../datastore";
-import { approval } from "./approval";
-import { withPendingChange } from "./change";
-import { unknownSettings } from "./settings/unknownSettings";
-import { observe } from "./observe";
-import { options, type Options } from "./options";
-import { checkConfigurationChange } from "./settings/initialization";
+import { actionApprovalRules } from "./approval";
+import { statusWithPendingChange } from "./change";
+import { findUnrecognizedSettings } from "./settings/unknownSettings";
+import { observeMemberStatus } from "./observe";
+import { optionsSchema, type Options } from "./options";
+import { checkImmutableSettingsUnchanged } from "./settings/initialization";
 import { hostRequirements } from "./requirements";
 import { model } from "./model";
-import { pauseRecovery } from "./recovery/pause";
-import { disruptionLimit, plan, type Action } from "./plan";
-import { report } from "./report/report";
+import { pauseAutomaticRecovery } from "./recovery/pause";
+import { maxUnavailableMembers, plan, type Action } from "./plan";
+import { reportMemberStatus } from "./report/report";
 import type { Status } from "./status";
-import { runCliStatement, loadDumpCommand } from "./sql";
-import { handlers } from "./actions/handlers";
-import { galeraGuest } from "./guest";
+import { runSqlFromCli, loadDumpCommand } from "./sql";
+import { handlersByAction } from "./actions/handlers";
+import { toGaleraGuest } from "./guest";
 import { vendors } from "./vendors/vendor";
 
 export const galera: Datastore<Options, Status, Action> = {
   options: {
-    schema: options,
+    schema: optionsSchema,
     passwordArgument: "rootPassword",
     immutable: ["vendor"],
-    checkChange: checkConfigurationChange,
-    unknownSettings,
-    withPendingChange,
+    checkChange: checkImmutableSettingsUnchanged,
+    unknownSettings: findUnrecognizedSettings,
+    withPendingChange: statusWithPendingChange,
   },
   requirements: hostRequirements,
-  observe,
+  observe: observeMemberStatus,
   model,
   plan,
-  disruption: { maxUnavailable: disruptionLimit },
+  disruption: { maxUnavailable: maxUnavailableMembers },
   actions: {
-    handlers,
-    approval,
-    pauseRecovery,
+    handlers: handlersByAction,
+    approval: actionApprovalRules,
+    pauseRecovery: pauseAutomaticRecovery,
   },
   cli: {
-    report,
+    report: reportMemberStatus,
     command: (cluster, guest, statementWords) =>
-      runCliStatement(cluster, galeraGuest(guest, vendors[cluster.spec.options.vendor]), statementWords),
+      runSqlFromCli(cluster, toGaleraGuest(guest, vendors[cluster.spec.options.vendor]), statementWords),
     stdinCommand: (cluster, guest) =>
-      loadDumpCommand(cluster, galeraGuest(guest, vendors[cluster.spec.options.vendor])),
+      loadDumpCommand(cluster, toGaleraGuest(guest, vendors[cluster.spec.options.vendor])),
   },
 };

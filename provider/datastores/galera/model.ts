@@ -1,14 +1,14 @@
 import {
   pickFields,
-  pickPersistentFields,
+  pickFieldsSurvivingRestart,
   hostStatusAfterReplacement,
   readyHostStatus,
   newHostStatus,
-  type StatusModel,
+  type StatusPredictionModel,
 } from "../../member/model";
 import { statusesWhere } from "../../member/status";
 import {
-  haveDivergentAccounts,
+  accountsDifferBetweenMembers,
   stateUuidOf,
   membersAheadOfCluster,
   isServing,
@@ -20,7 +20,7 @@ import {
 const newServerStatus: Status = { is: "down", data: { is: "none" }, ...newHostStatus };
 
 /** The rules by which a preview predicts the status of Galera members without connecting to them. */
-export const model: StatusModel<Status> = {
+export const model: StatusPredictionModel<Status> = {
   newServer: newServerStatus,
   healthy: (_name, _members, last) => healthyStatus(last),
   stopped: stoppedStatus,
@@ -63,7 +63,7 @@ function healthyStatus(status: Status | undefined): Status {
     ...readyHostStatus,
     ...(status &&
       "installed" in status &&
-      pickPersistentFields(status, ["remembers", "chosenOver", "olderDefaults", "tables", "recoveryOff"])),
+      pickFieldsSurvivingRestart(status, ["remembers", "chosenOver", "olderDefaults", "tables", "recoveryOff"])),
   };
 }
 
@@ -76,7 +76,7 @@ function healthyStatus(status: Status | undefined): Status {
 function volatileFields(_: Status, allStatuses: Statuses): string[] {
   if (membersAheadOfCluster(statusesWhere(allStatuses, isServing), allStatuses).length > 0) return [];
   const positions = ["committed", "written"];
-  return haveDivergentAccounts(allStatuses) ? positions : [...positions, "accounts"];
+  return accountsDifferBetweenMembers(allStatuses) ? positions : [...positions, "accounts"];
 }
 
 /**

@@ -1,6 +1,6 @@
 import { TimedOut } from "../../errors";
-import { eventually, Interrupted } from "../../eventually";
-import { parseMajorVersion, missingPackages } from "../../guest/packages";
+import { waitUntil, WaitCancelled } from "../../waiting";
+import { parseMajorVersion, findMissingPackages } from "../../guest/packages";
 import { parseKeyValues, sh } from "../../guest/shell";
 import { measureVolumeIo } from "../../guest/traffic";
 import { isUnitDown } from "../../guest/unit";
@@ -9,34 +9,40 @@ import {
   observeMemberVolume,
   parsePackageStatus,
   printCertificatesScript,
-  printServerVersionAndGuardScript,
+  printInstallStatusScript,
   printUnheldPackageScript,
 } from "../../member/observe";
-import { isUpgraded, printUpgradeMarkerScript } from "../../member/upgrade";
+import { isPackageUpgradeApplied, printLastUpgradeHashScript } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
 import { printRecoveryStatusScript } from "./recovery/agent";
-import { olderDefaultsCondition } from "./upgrade/versionDefaults";
+import { usesOldVersionDefaultsShellTest } from "./upgrade/versionDefaults";
 import {
   certificateDirectory,
-  removedAuthoritiesFile,
+  removedCaChecksumsFile,
   renderOptionsFile,
   recoveredPositionFile,
   runningOptionsFile,
 } from "./settings/configuration";
 import {
-  recoverPositionScript,
+  startWsrepRecoveryScript,
   classifyDataDirectory,
   inspectDataScript,
-  positionRecoveryUnit,
+  wsrepRecoveryUnitName,
   type DataDirectoryFacts,
 } from "./recovery/data";
 import type { GaleraContext } from "./actions/gates";
 import { observeAccounts } from "./accounts/secure";
 import { isLockoutError } from "./accounts/logins";
 import { changedSettings, settingsNeedingRestart } from "./settings/settings";
-import { isKnownUuid, hasRecoverablePosition, type DataDirectoryState, type Prepared, type Status } from "./status";
+import {
+  isNonZeroUuid,
+  hasRecoverableSeqno,
+  type DataDirectoryState,
+  type GaleraHostStatus,
+  type Status,
+} from "./status";
 import { queryWsrepStatus, isReceivingStateTransfer, databaseUnitState, type WsrepStatus } from "./sql";
-import { guestOf, type GaleraGuest } from "./guest";
+import { connectToMember, type GaleraGuest } from "./guest";
 
 /** Seconds that members get to re-form the primary component by themselves, for example after a power loss. */
 export const quorumRecoverySeconds = 60;
@@ -44,8 +50,8 @@ export const quorumRecoverySeconds = 60;
 const positionTimeoutSeconds = 900;
 
 /** Observes a member's packages, volume, data and database server, without changing them. */
-export async function observe(cluster: GaleraContext, member: Member): Promise<Status> {
-  const guest = await guestOf(cluster, member.name);
+export async function observeMemberStatus(cluster: GaleraContext, member: Member): Promise<Status> {
+  const guest = await connectToMember(cluster, member.name);
   const server = await (cluster.passive ? observeServer(guest) : waitForSettledServer(guest));
   const isServerDown = isUnitDown(server.state);
   const volume = await observeMemberVolume(guest, cluster, member, {
@@ -56,7 +62,7 @@ export async function observe(cluster: GaleraContext, member: Member): Promise<S
   const { running, wanted, upgraded, ...installed } = await observeSoftware(guest, cluster, member);
   const files = parseKeyValues(volume.answer);
   const tables = systemTablesVersion(files, guest);
-  const prepared: Prepared = { ...installed, ...volume.marks, ...(tables && { tables }) };
+  const prepared: GaleraHostStatus = { ...installed, ...volume.marks, ...(tables && { tables }) };
   if (isServerDown) {
     const data = classifyDataDirectory(files, prepared.hasHadData);
     return { is: "down", data: await withRecoveredPosition(guest, data, prepared, cluster.passive), ...prepared };
@@ -106,7 +112,7 @@ interface SoftwareState {
 function unresponsiveStatus(
   title: string,
   { state, why }: ServerState,
-  prepared: Prepared,
+  prepared: GaleraHostStatus,
   { running, wanted }: SoftwareState,
 ): Status {
   if (["activating", "deactivating"].includes(state)) return { is: "starting", ...prepared };
@@ -129,7 +135,7 @@ function unresponsiveStatus(
 async function checkPendingChanges(
   guest: GaleraGuest,
   { running, wanted, upgraded }: SoftwareState,
-  { configured }: Prepared,
+  { configured }: GaleraHostStatus,
 ): Promise<{ current: boolean; configured: boolean }> {
   const changedOptions = changedSettings(running, wanted);
   const current = upgraded && (await settingsNeedingRestart(guest, changedOptions)).length === 0;
@@ -155,7 +161,7 @@ async function observeServer(guest: GaleraGuest): Promise<ServerState> {
  */
 async function waitForSettledServer(guest: GaleraGuest): Promise<ServerState> {
   let lastObserved: ServerState = { state: "", why: "" };
-  await eventually(
+  await waitUntil(
     `${guest.vendor.title} to join the cluster or stop`,
     { seconds: quorumRecoverySeconds, log: guest.log },
     async () => {
@@ -166,7 +172,7 @@ async function waitForSettledServer(guest: GaleraGuest): Promise<ServerState> {
       return (await isReceivingStateTransfer(guest)) ? true : `the server is ${state}: ${why}`;
     },
   ).catch((error) => {
-    if (!(error instanceof TimedOut || error instanceof Interrupted)) throw error;
+    if (!(error instanceof TimedOut || error instanceof WaitCancelled)) throw error;
   });
   return lastObserved;
 }
@@ -181,13 +187,13 @@ async function waitForSettledServer(guest: GaleraGuest): Promise<ServerState> {
 async function withRecoveredPosition(
   guest: GaleraGuest,
   data: DataDirectoryState,
-  { installed, mounted }: Prepared,
+  { installed, mounted }: GaleraHostStatus,
   passive = false,
 ): Promise<DataDirectoryState> {
-  if (!hasRecoverablePosition(data) || data.seqno >= 0 || !installed || !mounted) return data;
-  if (!passive) await recoverPosition(guest);
+  if (!hasRecoverableSeqno(data) || data.seqno >= 0 || !installed || !mounted) return data;
+  if (!passive) await runWsrepRecovery(guest);
   const position = await readRecoveredPosition(guest);
-  if (position !== undefined && (position.uuid === data.uuid || !isKnownUuid(data.uuid)))
+  if (position !== undefined && (position.uuid === data.uuid || !isNonZeroUuid(data.uuid)))
     return { ...data, ...position };
   return passive ? { ...data, asked: false } : data;
 }
@@ -199,21 +205,21 @@ const recoveredPositionPattern = /Recovered position:.*?\b([0-9a-f]{8}(?:-[0-9a-
 async function readRecoveredPosition(guest: GaleraGuest): Promise<{ uuid: string; seqno: number } | undefined> {
   const output = await guest.probe(sh`cat ${recoveredPositionFile} 2>/dev/null || true`);
   const [, uuid = "", seqno] = recoveredPositionPattern.exec(output) ?? [];
-  return isKnownUuid(uuid) ? { uuid, seqno: Number(seqno) } : undefined;
+  return isNonZeroUuid(uuid) ? { uuid, seqno: Number(seqno) } : undefined;
 }
 
 /**
  * Runs wsrep recovery on a stopped member and waits until it has finished. The recovery writes the data's state UUID
  * and seqno to `recoveredPositionFile`. That file stays empty if the database cannot open the data.
  */
-export async function recoverPosition(guest: GaleraGuest): Promise<void> {
-  await guest.probe(recoverPositionScript(guest.vendor));
-  await eventually(
+export async function runWsrepRecovery(guest: GaleraGuest): Promise<void> {
+  await guest.probe(startWsrepRecoveryScript(guest.vendor));
+  await waitUntil(
     `${guest.vendor.title} to recover its position`,
     { seconds: positionTimeoutSeconds, log: guest.log, progress: () => measureVolumeIo(guest) },
     async () =>
       ["active", "activating"].includes(
-        (await guest.probe(sh`systemctl is-active ${positionRecoveryUnit} || true`)).trim(),
+        (await guest.probe(sh`systemctl is-active ${wsrepRecoveryUnitName} || true`)).trim(),
       )
         ? "InnoDB is replaying its log"
         : true,
@@ -232,20 +238,22 @@ async function observeSoftware(
   guest: GaleraGuest,
   cluster: GaleraContext,
   member: Member,
-): Promise<Omit<Prepared, "mounted" | "hasHadData" | "left"> & Omit<SoftwareState, "running"> & { running?: string }> {
+): Promise<
+  Omit<GaleraHostStatus, "mounted" | "hasHadData" | "left"> & Omit<SoftwareState, "running"> & { running?: string }
+> {
   const { spec, authority } = cluster;
   const vendor = guest.vendor;
-  const missing = await missingPackages(guest, vendor.packages);
+  const missing = await findMissingPackages(guest, vendor.packages);
   const output = await guest.probe(
     [
-      printServerVersionAndGuardScript(vendor.server),
-      `! ${olderDefaultsCondition} || echo older=yes`,
+      printInstallStatusScript(vendor.server),
+      `! ${usesOldVersionDefaultsShellTest} || echo older=yes`,
       printUnheldPackageScript(vendor.families),
-      printUpgradeMarkerScript,
+      printLastUpgradeHashScript,
       printRecoveryStatusScript(guest, spec, member),
       `echo "options=$(base64 -w 0 ${vendor.optionsFile} 2>/dev/null)"`,
       printCertificatesScript(certificateDirectory, vendor.optionsFile, "Certificates of the authority"),
-      `echo "dropped=$(tr '\\n' ' ' 2>/dev/null <${removedAuthoritiesFile})"`,
+      `echo "dropped=$(tr '\\n' ' ' 2>/dev/null <${removedCaChecksumsFile})"`,
       `[ ! -e ${runningOptionsFile} ] || { echo ---; cat ${runningOptionsFile}; }`,
     ].join("\n"),
   );
@@ -255,7 +263,7 @@ async function observeSoftware(
   const wanted = renderOptionsFile(spec, member, authority, currentOptions);
   return {
     wanted,
-    upgraded: isUpgraded(facts, cluster),
+    upgraded: isPackageUpgradeApplied(facts, cluster),
     ...parsePackageStatus(facts, missing, cluster),
     ...(facts.older === "yes" && { olderDefaults: true as const }),
     ...(facts.recovery === "off" && { recoveryOff: true as const }),

@@ -1,9 +1,15 @@
 import { z } from "zod";
-import { majorVersionSchema, mustBe, packageSourceSchema, restartTrigger, upgradeTrigger } from "../options";
+import {
+  majorVersionSchema,
+  mustBeError,
+  packageSourceSchema,
+  restartTriggerSchema,
+  upgradeTriggerSchema,
+} from "../options";
 import { isRemovedOption } from "./settings/removedOptions";
 import { perconaVersions, validatePerconaSetting } from "./vendors/perconaOptions";
-import { providerOptionsSetting, validateProviderOptions } from "./settings/providerOptions";
-import { baseOptionName, unquoted } from "./settings/spelling";
+import { providerOptionsSettingName, validateProviderOptions } from "./settings/providerOptions";
+import { optionNameWithoutPrefixes, stripQuotes } from "./settings/spelling";
 
 /** Server settings that users may not set, each with the reason why a different value would break the cluster. */
 const reservedSettings: [string, string][] = [
@@ -136,14 +142,14 @@ const maxValueBytes = 4000;
  */
 const valueTerminators = /[\0\r\n]/;
 
-const sizeError = mustBe('a string in Galera\'s size notation, such as "512M" or "2G"');
+const sizeError = mustBeError('a string in Galera\'s size notation, such as "512M" or "2G"');
 
-export const options = z
+export const optionsSchema = z
   .strictObject({
-    restartTrigger,
-    upgradeTrigger,
+    restartTrigger: restartTriggerSchema,
+    upgradeTrigger: upgradeTriggerSchema,
     packages: packageSourceSchema,
-    vendor: z.enum(["mariadb", "percona"], mustBe('"mariadb" or "percona"')),
+    vendor: z.enum(["mariadb", "percona"], mustBeError('"mariadb" or "percona"')),
     version: majorVersionSchema("10.11"),
     gcacheSize: z
       .string(sizeError)
@@ -173,13 +179,13 @@ export const options = z
             z.number(),
             z.boolean(),
           ],
-          mustBe("the option's value, as a string"),
+          mustBeError("the option's value, as a string"),
         ),
-        mustBe("an object whose keys are option names"),
+        mustBeError("an object whose keys are option names"),
       )
       .superRefine((configuration, context) => {
         for (const [key, value] of Object.entries(configuration).filter(
-          ([name]) => baseOptionName(name) === providerOptionsSetting,
+          ([name]) => optionNameWithoutPrefixes(name) === providerOptionsSettingName,
         ))
           for (const message of validateProviderOptions(String(value)))
             context.addIssue({
@@ -190,8 +196,9 @@ export const options = z
         for (const [key, value] of Object.entries(configuration)) {
           // MariaDB accepts abbreviated option names.
           const [allowedValues, requirement] =
-            Object.entries(restrictedValues).find(([name]) => name.startsWith(baseOptionName(key)))?.[1] ?? [];
-          if (allowedValues && !allowedValues.test(unquoted(String(value))))
+            Object.entries(restrictedValues).find(([name]) => name.startsWith(optionNameWithoutPrefixes(key)))?.[1] ??
+            [];
+          if (allowedValues && !allowedValues.test(stripQuotes(String(value))))
             context.addIssue({ code: "custom", path: [key], message: `must be ${requirement}` });
         }
       })
@@ -218,4 +225,4 @@ export const options = z
       if (message !== undefined) context.addIssue({ code: "custom", path: ["configuration", key], message });
     }
   });
-export type Options = z.infer<typeof options>;
+export type Options = z.infer<typeof optionsSchema>;

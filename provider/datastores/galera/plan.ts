@@ -1,40 +1,45 @@
 import {
   planContextOf,
   planHostPreparation,
-  planRestartRounds,
+  planRestartStepsPerMember,
   isAwaitingRebuild,
   type PlanContext as CommonPlanContext,
 } from "../../member/planContext";
-import { namesWhere, type Statuses as StatusesOf } from "../../member/status";
-import { membershipOf, type Membership } from "../../member/membership";
+import { memberNamesWhere, type Statuses as StatusesOf } from "../../member/status";
+import { groupMembersForPlanning, type Membership } from "../../member/membership";
 import {
-  inBatches,
+  batchRollingUpdateSteps,
   maxUnavailableForQuorum,
   sequentialSteps,
   restartUnresponsiveSteps,
   parallelSteps,
-  pendingChangeNote,
+  stepNoteForPendingChange,
   type Step,
 } from "../../planning/step";
 import { planShutdown } from "../../planning/shutdown";
-import type { Desired } from "../../planning/spec";
-import { trustsUndesiredAuthority, defaultAuthorities } from "../../security/authorities";
-import { isDataAbandoned } from "./recovery/decision";
-import { planSwitchToNewDefaults, upgradePaths } from "./upgrade/upgradePaths";
+import type { DesiredClusterState } from "../../planning/spec";
+import { trustsObsoleteCa, defaultCaNames } from "../../security/authorities";
+import { wasDataGivenUpInForcedRecovery } from "./recovery/decision";
+import { planDefaultsSwitchAfterUpgrade, upgradePaths } from "./upgrade/upgradePaths";
 import { planLockoutRecovery } from "./accounts/lockout";
 import { model } from "./model";
-import { forcedClusterStart, chooseClusterStart, chooseStartAction, type ClusterStart } from "./recovery/origin";
-import { checkDonorVersion, checkSafety } from "./rules";
 import {
-  haveDivergentAccounts,
+  resolveForcedBootstrap,
+  chooseBootstrapMember,
+  chooseBootstrapOrRecover,
+  type ClusterStartChoice,
+} from "./recovery/origin";
+import { checkDonorVersion, checkSafetyRules } from "./rules";
+import {
+  accountsDifferBetweenMembers,
   describeMembers,
   stateUuidOf,
   isUpOrStarting,
-  isLockedOut,
+  isRootLoginRejected,
   isRunningOrStartsAtBoot,
   isServing,
-  hasRecoverablePosition,
-  type Prepared,
+  hasRecoverableSeqno,
+  type GaleraHostStatus,
   type Status,
   type Statuses,
 } from "./status";
@@ -66,13 +71,13 @@ interface PlanContext extends CommonPlanContext<Status> {
   /** The unresponsive members whose option file this plan rewrites. */
   unconfigured: string[];
   /** How to start the stopped cluster. Undefined if it may be running, or if no member can be chosen yet. */
-  start?: ClusterStart;
+  start?: ClusterStartChoice;
   /** The name of the member that bootstraps the cluster. The list is empty if no bootstrap is planned. */
   seed: string[];
   /** Desired members that have to join. Excludes members that are serving, unresponsive or about to bootstrap. */
   joining: string[];
   /** Members whose hosts this plan sets up, where needed: packages, volume and configuration. */
-  guests: StatusesOf<Status & Prepared>;
+  guests: StatusesOf<Status & GaleraHostStatus>;
 }
 
 /**
@@ -87,13 +92,13 @@ interface PlanContext extends CommonPlanContext<Status> {
  *
  * The host of a member that is being removed is set up only if its data is needed to start the cluster.
  */
-export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
-  const membership = membershipOf(desired, observed, model.afterServerReplaced);
+export function plan(desired: DesiredClusterState, observed: Record<string, Status>): Step<Action>[] {
+  const membership = groupMembersForPlanning(desired, observed, model.afterServerReplaced);
   const { counted } = membership;
   if (desired.state === "stopped") return planOrderedShutdown(desired.members, counted, observed);
-  const refusal = checkSafety({ ...membership, replaced: desired.replace ?? [], recovery: desired.recovery });
+  const refusal = checkSafetyRules({ ...membership, replaced: desired.replace ?? [], recovery: desired.recovery });
   if (refusal) throw refusal;
-  const lockedOut = namesWhere(counted, isLockedOut);
+  const lockedOut = memberNamesWhere(counted, isRootLoginRejected);
   const { vendor = "mariadb" } = desired;
   if (lockedOut.length > 0) return planLockoutRecovery(counted, lockedOut, vendor === "percona" ? "mysql" : "mariadb");
 
@@ -101,7 +106,8 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
   const withoutQuorum = membersWithoutQuorum(membership);
   // These members had time to re-form the cluster and did not. Their data can be inspected only once they are stopped,
   // so the member to start from is chosen afterwards.
-  if (withoutQuorum.length > 0) return [{ do: "stop", on: withoutQuorum }, placeholderStep(chooseStartAction(counted))];
+  if (withoutQuorum.length > 0)
+    return [{ do: "stop", on: withoutQuorum }, placeholderStep(chooseBootstrapOrRecover(counted))];
 
   const context = buildPlanContext(commonContext);
   const { guests, running } = context;
@@ -127,7 +133,7 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
     ...upgradeRunningMembers(context),
     ...restartMembers(context),
     ...removeLeavingMembers(context),
-    ...planSwitchToNewDefaults(desired, observed, context.upgrades),
+    ...planDefaultsSwitchAfterUpgrade(desired, observed, context.upgrades),
   ];
   return [...steps, ...finalVerifyStep(steps, context)];
 }
@@ -172,37 +178,37 @@ const isSilent = ({ is }: Status): boolean => is === "silent";
  * is unresponsive, because that member may be in a running cluster.
  */
 const membersWithoutQuorum = ({ counted, staying }: Membership<Status>): string[] =>
-  [...namesWhere(counted, isServing), ...namesWhere(staying, isSilent)].length > 0
+  [...memberNamesWhere(counted, isServing), ...memberNamesWhere(staying, isSilent)].length > 0
     ? []
-    : namesWhere(counted, isUpOrStarting);
+    : memberNamesWhere(counted, isUpOrStarting);
 
 /** Adds Galera's facts to the common planning context, such as which members are serving and which must join. */
 function buildPlanContext(context: CommonPlanContext<Status>): PlanContext {
   const { desired, staying, counted } = context;
-  const running = namesWhere(counted, isServing);
-  const silent = namesWhere(staying, isSilent);
+  const running = memberNamesWhere(counted, isServing);
+  const silent = memberNamesWhere(staying, isSilent);
   const start = running.length + silent.length > 0 ? undefined : chooseStart(desired, counted);
   const seed = start ? [start.on] : [];
   const needsPreparation = (status: Status, name: string) =>
     [...desired.members, ...seed].includes(name) ||
     // The member to bootstrap from can be chosen only after every host with usable data can report its seqno.
-    (running.length === 0 && !start && status.is === "down" && hasRecoverablePosition(status.data));
+    (running.length === 0 && !start && status.is === "down" && hasRecoverableSeqno(status.data));
   return {
     ...context,
     running,
     silent,
-    unconfigured: namesWhere(staying, (status) => status.is === "silent" && !status.configured),
+    unconfigured: memberNamesWhere(staying, (status) => status.is === "silent" && !status.configured),
     start,
     seed,
     joining: desired.members.filter((name) => ![...running, ...seed, ...silent].includes(name)),
     guests: counted.flatMap(([name, status]) =>
       "installed" in status && needsPreparation(status, name) ? [[name, status] as const] : [],
-    ) as StatusesOf<Status & Prepared>,
+    ) as StatusesOf<Status & GaleraHostStatus>,
   };
 }
 
-const chooseStart = ({ recovery }: Desired, counted: Statuses): ClusterStart | undefined =>
-  recovery ? forcedClusterStart(recovery, counted) : chooseClusterStart(counted);
+const chooseStart = ({ recovery }: DesiredClusterState, counted: Statuses): ClusterStartChoice | undefined =>
+  recovery ? resolveForcedBootstrap(recovery, counted) : chooseBootstrapMember(counted);
 
 /**
  * Returns the final steps of a partial plan. After these steps, the members are observed again and the rest is planned.
@@ -214,7 +220,7 @@ function stepsBeforeReplanning({ running, silent, unconfigured, start, counted }
   if ((running.length === 0 && silent.length > 0) || unconfigured.length < silent.length)
     return [...restartUnresponsiveSteps(unconfigured), placeholderStep("verify")];
   // Servers were replaced, and the seqno of their data can be recovered only after the database is installed.
-  return running.length === 0 && !start ? [placeholderStep(chooseStartAction(counted))] : [];
+  return running.length === 0 && !start ? [placeholderStep(chooseBootstrapOrRecover(counted))] : [];
 }
 
 /**
@@ -224,7 +230,7 @@ function stepsBeforeReplanning({ running, silent, unconfigured, start, counted }
 const stopNonPrimaryMembers = ({ staying }: PlanContext): Step<"stop">[] =>
   parallelSteps(
     "stop",
-    namesWhere(staying, (status) => status.is === "up" && !status.primary),
+    memberNamesWhere(staying, (status) => status.is === "up" && !status.primary),
   );
 
 const startCluster = ({ start, seed }: PlanContext): Step<"bootstrap" | "recover">[] =>
@@ -236,8 +242,8 @@ const startCluster = ({ start, seed }: PlanContext): Step<"bootstrap" | "recover
 const secureAccounts = ({ start, seed, counted, running }: PlanContext): Step<"secure">[] =>
   parallelSteps("secure", start?.do === "bootstrap" ? seed : chooseMemberToSecure(counted, running)).map((step) => ({
     ...step,
-    ...(haveDivergentAccounts(counted) && { note: "synchronizes accounts that differ between members" }),
-    ...pendingChangeNote("passwords", counted),
+    ...(accountsDifferBetweenMembers(counted) && { note: "synchronizes accounts that differ between members" }),
+    ...stepNoteForPendingChange("passwords", counted),
   }));
 
 /**
@@ -245,8 +251,8 @@ const secureAccounts = ({ start, seed, counted, running }: PlanContext): Step<"s
  * member with wrong accounts is preferred. Returns an empty list if the accounts need no change.
  */
 function chooseMemberToSecure(statuses: Statuses, running: string[]): string[] {
-  const unsecured = namesWhere(statuses, (status) => status.is === "up" && !status.secured);
-  if (unsecured.length === 0) return haveDivergentAccounts(statuses) ? running.slice(0, 1) : [];
+  const unsecured = memberNamesWhere(statuses, (status) => status.is === "up" && !status.secured);
+  if (unsecured.length === 0) return accountsDifferBetweenMembers(statuses) ? running.slice(0, 1) : [];
   return [...unsecured.filter((name) => running.includes(name)), ...running].slice(0, 1);
 }
 
@@ -258,7 +264,7 @@ function cleanJoiningMembers({ observed, counted, running, seed, start, joining 
   const clusterUuid = stateUuidOf(observed[running[0] ?? seed[0]!]!);
   const origin = counted.filter(([name]) => [...running, ...seed].includes(name));
   const abandoned = joining.filter((name) =>
-    start?.over ? name in start.over : isDataAbandoned(origin, name, observed[name]!),
+    start?.over ? name in start.over : wasDataGivenUpInForcedRecovery(origin, name, observed[name]!),
   );
   const fromOtherCluster = joining.filter(
     (name) => !abandoned.includes(name) && leftWithDifferentUuid(clusterUuid, observed[name]!),
@@ -301,7 +307,7 @@ const upgradeTablesUnlessRebuilding = (context: PlanContext, name: string): Step
  */
 function upgradeTables({ desired, observed, upgrades }: PlanContext, name: string): Step<"upgrade">[] {
   if (desired.vendor === "percona") return [];
-  const { version: installed, tables } = observed[name] as Partial<Prepared>;
+  const { version: installed, tables } = observed[name] as Partial<GaleraHostStatus>;
   const version = upgrades[name]?.to ?? (installed && (desired.version ?? installed));
   const needsUpgrade = upgrades[name] !== undefined || (tables !== undefined && tables !== version);
   return version !== undefined && needsUpgrade
@@ -312,7 +318,7 @@ function upgradeTables({ desired, observed, upgrades }: PlanContext, name: strin
 /** Plans a rolling update of the cluster's members that need a restart, a resize or a rebuild. */
 function restartMembers(context: PlanContext): Step<Action>[] {
   const { desired, staying, pending } = context;
-  const { members, authorities = defaultAuthorities, maxUnavailable = 1 } = desired;
+  const { members, authorities = defaultCaNames, maxUnavailable = 1 } = desired;
   const outdated = staying.filter(
     ([name, status]) =>
       status.is === "up" &&
@@ -325,9 +331,9 @@ function restartMembers(context: PlanContext): Step<Action>[] {
   // A single member has no cluster to join.
   const start = members.length === 1 ? "recover" : "join";
   const rejoinSteps = (name: string): Step<Action>[] => [{ do: start, on: [name] }, ...upgradeTables(context, name)];
-  return inBatches(
-    planRestartRounds(sortByBytesWritten(outdated), context, rejoinSteps).map((round) => [round]),
-    Math.min(maxUnavailable, disruptionLimit(members).most),
+  return batchRollingUpdateSteps(
+    planRestartStepsPerMember(sortByBytesWritten(outdated), context, rejoinSteps).map((round) => [round]),
+    Math.min(maxUnavailable, maxUnavailableMembers(members).most),
     ["join", "upgrade"],
   );
 }
@@ -336,8 +342,8 @@ function restartMembers(context: PlanContext): Step<Action>[] {
  * Checks whether a member must restart to stop trusting a removed CA. Galera can load more CAs at runtime, but drops
  * one only when it restarts. A member that never held the data of a working cluster does not need this restart.
  */
-const trustsRemovedAuthority = (authorities: string[], status: Prepared): boolean =>
-  status.hasHadData && (status.remembers === true || trustsUndesiredAuthority(authorities, status));
+const trustsRemovedAuthority = (authorities: string[], status: GaleraHostStatus): boolean =>
+  status.hasHadData && (status.remembers === true || trustsObsoleteCa(authorities, status));
 
 /**
  * Returns the member names, sorted by the bytes that their clients wrote. Restarting the busiest member last means that
@@ -352,7 +358,7 @@ const sortByBytesWritten = (statuses: Statuses): string[] =>
 const removeLeavingMembers = ({ desired, counted, seed }: PlanContext): Step<"leave">[] =>
   sequentialSteps(
     "leave",
-    namesWhere(
+    memberNamesWhere(
       counted,
       (status, name) => !desired.members.includes(name) && (isRunningOrStartsAtBoot(status) || seed.includes(name)),
     ),
@@ -368,5 +374,5 @@ const hasStaleMarkers = ({ guests }: PlanContext): boolean =>
   );
 
 /** Returns the number of members that may be unavailable at the same time, and the reason for that limit. */
-export const disruptionLimit = (members: string[]): { most: number; because: string } =>
+export const maxUnavailableMembers = (members: string[]): { most: number; because: string } =>
   maxUnavailableForQuorum(members.length);

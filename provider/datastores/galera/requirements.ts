@@ -1,6 +1,6 @@
 import type { MachineRequirements } from "../../guest/machine";
 import type { Options } from "./options";
-import { baseOptionName, unquoted } from "./settings/spelling";
+import { optionNameWithoutPrefixes, stripQuotes } from "./settings/spelling";
 import { maxOpenFiles } from "./join/transfer";
 import { vendors } from "./vendors/vendor";
 
@@ -26,7 +26,7 @@ const conflictingPackages = [
 export function hostRequirements({ vendor: name, version, configuration }: Options): MachineRequirements {
   const vendor = vendors[name];
   const settings = new Map(
-    Object.entries(configuration).map(([key, value]) => [baseOptionName(key), unquoted(String(value))]),
+    Object.entries(configuration).map(([key, value]) => [optionNameWithoutPrefixes(key), stripQuotes(String(value))]),
   );
   const numericSetting = (option: string, fallback: number) => parseByteSize(settings.get(option)) ?? fallback;
   const bufferPoolSize = settings.get("innodb_buffer_pool_size") ?? "128M";

@@ -1,25 +1,25 @@
 import { Refused } from "../../errors";
 import { recreateMemberAdvice } from "../../planning/versions";
-import type { Recovery } from "../../planning/spec";
-import { isDataAbandoned, overridableRefusal } from "./recovery/decision";
+import type { RecoveryDecision } from "../../planning/spec";
+import { wasDataGivenUpInForcedRecovery, errorSuggestingForcedRecovery } from "./recovery/decision";
 import {
-  checkAllMembersObserved,
+  checkAllMemberStatesKnown,
   firstRefusal,
-  checkNoForeignVolume,
-  checkOthersAreServing,
+  checkNoUnrecognizedVolume,
+  checkOtherMembersAreServing,
   type SafetyRule as RuleOf,
 } from "../../member/rules";
-import { namesOf, namesWhere, statusesWhere } from "../../member/status";
+import { namesFromStatuses, memberNamesWhere, statusesWhere } from "../../member/status";
 import type { Membership as MembershipOf } from "../../member/membership";
 import {
   describeMembers,
   stateUuidsOf,
   isUpOrStarting,
-  isLockedOut,
+  isRootLoginRejected,
   isRunningOrStartsAtBoot,
   membersAheadOfCluster,
   isServing,
-  type Prepared,
+  type GaleraHostStatus,
   type Status,
   type Statuses,
 } from "./status";
@@ -31,7 +31,7 @@ export const moveDataAsideInstructions = `stop the database, run \`mv /var/lib/d
 interface Membership extends MembershipOf<Status> {
   /** Members whose server is about to be replaced. */
   replaced: string[];
-  recovery?: Recovery;
+  recovery?: RecoveryDecision;
   /** The members that are serving in a cluster, including any that are being removed. */
   running: Statuses;
 }
@@ -39,7 +39,7 @@ interface Membership extends MembershipOf<Status> {
 type Rule = RuleOf<Membership>;
 
 /** Checks the safety rules in the order in which the operator should fix them, and returns the first refusal. */
-export function checkSafety(observed: Omit<Membership, "running">): Refused | undefined {
+export function checkSafetyRules(observed: Omit<Membership, "running">): Refused | undefined {
   const membership = { ...observed, running: statusesWhere(observed.counted, isServing) };
   const rules = membership.running.length > 0 ? runningClusterRules : stoppedClusterRules;
   return firstRefusal([...commonRules, ...rules, ...replacementRules], membership);
@@ -54,7 +54,7 @@ const membersWithRelevantData = ({ running, counted, staying }: Membership): Sta
 
 /** Filters out the members whose data the operator gave up in a forced recovery. That data blocks no plan. */
 const withoutAbandonedMembers = (statuses: Statuses, running: Statuses): Statuses =>
-  statuses.filter(([name, status]) => !isDataAbandoned(running, name, status));
+  statuses.filter(([name, status]) => !wasDataGivenUpInForcedRecovery(running, name, status));
 
 /**
  * Refuses if a member that once had data now has none.
@@ -75,7 +75,7 @@ const checkNoDataVanished: Rule = (membership) => {
     "attach the volume that has the member's data. If that volume is lost and other members have the data, delete the member's server and volume, then run `pulumi refresh` and `pulumi up`";
   return running.length > 0
     ? new Refused(rule, describeMembers(counted), wayForward)
-    : overridableRefusal(rule, counted, wayForward);
+    : errorSuggestingForcedRecovery(rule, counted, wayForward);
 };
 
 /**
@@ -116,7 +116,7 @@ const checkSingleStateUuid: Rule = ({ counted: statuses, running }) =>
   );
 
 /** Refuses to join a member that has newer writes than the running cluster, because joining would erase them. */
-export function checkNoMemberIsAhead({
+export function checkNoMemberHasNewerWrites({
   sights: statuses,
   running,
 }: {
@@ -125,7 +125,7 @@ export function checkNoMemberIsAhead({
 }): Refused | undefined {
   const newer = membersAheadOfCluster(running, withoutAbandonedMembers(statuses, running));
   if (newer.length === 0) return undefined;
-  const names = namesOf(newer).join(", ");
+  const names = namesFromStatuses(newer).join(", ");
   return new Refused(
     "cannot join a member that has newer writes than the running cluster, because joining would erase them",
     describeMembers(statuses),
@@ -143,7 +143,7 @@ export function checkDonorVersion(
   joining: string[],
   statuses: ReadonlyMap<string, Status>,
 ): Refused | undefined {
-  const preparedStatusOf = (name: string) => statuses.get(name) as Partial<Prepared>;
+  const preparedStatusOf = (name: string) => statuses.get(name) as Partial<GaleraHostStatus>;
   const donors = running.filter((name) => preparedStatusOf(name).version !== undefined);
   const emptyJoiners = joining.filter((name) => {
     const status = statuses.get(name)!;
@@ -171,7 +171,9 @@ const checkSingleCluster: Rule = ({ counted, staying, running, forgotten }) => {
   const [size = 0] = sizes;
   // A member in `forget` can be dropped only after the cluster has stopped counting it.
   const mayBeCounted = (status: Status, name: string) =>
-    forgotten.length > 0 ? isUpOrStarting(status) : namesOf(staying).includes(name) || isRunningOrStartsAtBoot(status);
+    forgotten.length > 0
+      ? isUpOrStarting(status)
+      : namesFromStatuses(staying).includes(name) || isRunningOrStartsAtBoot(status);
   const maxSize = statusesWhere(counted, mayBeCounted).length;
   if (forgotten.length === 0 && size > maxSize)
     return new Refused(
@@ -201,22 +203,22 @@ const checkQuorumDuringReplacement: Rule = ({ counted, staying, replaced }) =>
 
 /** Refuses to replace a server while another member is not serving. */
 const checkOtherMembersServe: Rule = ({ counted, staying, replaced }) => {
-  const notServing = namesWhere(staying, (status, name) => !replaced.includes(name) && !isServing(status));
-  return replaced.length > 0 && checkOthersAreServing(notServing, describeMembers(counted));
+  const notServing = memberNamesWhere(staying, (status, name) => !replaced.includes(name) && !isServing(status));
+  return replaced.length > 0 && checkOtherMembersAreServing(notServing, describeMembers(counted));
 };
 
 const commonRules: Rule[] = [
   // An unresponsive member does not block the plan if the plan repairs it. A locked-out member gets its accounts back.
   // A member whose options change is started as at boot, which neither bootstraps a cluster nor discards any data.
-  (membership) => checkAllMembersObserved(membership, describeMembers, isLockedOut),
-  (membership) => checkNoForeignVolume(membersWithRelevantData(membership), describeMembers),
+  (membership) => checkAllMemberStatesKnown(membership, describeMembers, isRootLoginRejected),
+  (membership) => checkNoUnrecognizedVolume(membersWithRelevantData(membership), describeMembers),
   checkNoDataVanished,
 ];
 const stoppedClusterRules: Rule[] = [checkNoPrimaryComponent, checkNoMemberIsForgotten];
 // The `recovery` argument overrides none of these rules, because the cluster is accepting writes.
 const runningClusterRules: Rule[] = [
   checkSingleStateUuid,
-  ({ counted, running }) => checkNoMemberIsAhead({ sights: counted, running }),
+  ({ counted, running }) => checkNoMemberHasNewerWrites({ sights: counted, running }),
   checkSingleCluster,
 ];
 const replacementRules: Rule[] = [checkQuorumDuringReplacement, checkOtherMembersServe];

@@ -23,7 +23,7 @@ export interface WsrepStatus {
 }
 
 /** Returns the command that runs the SQL client as root. It uses UTF-8, so that names work in any host locale. */
-export function rootClientCommand(guest: GaleraGuest): string {
+export function rootSqlClientCommand(guest: GaleraGuest): string {
   const { client, sessionStart } = guest.vendor;
   return sh`${client} --batch --skip-column-names --default-character-set=utf8mb4 --init-command=${sessionStart}`;
 }
@@ -32,11 +32,11 @@ export function rootClientCommand(guest: GaleraGuest): string {
 export const quoteSqlString = (text: string): string => `'${text.replaceAll("\\", "\\\\").replaceAll("'", "''")}'`;
 
 /** Runs statements as root through the local socket, where no password is needed. */
-export const execute = (guest: GaleraGuest, statements: string): Promise<string> =>
-  guest.run(`${rootClientCommand(guest)} --connect-timeout=5`, statements);
+export const executeSqlAsRoot = (guest: GaleraGuest, statements: string): Promise<string> =>
+  guest.run(`${rootSqlClientCommand(guest)} --connect-timeout=5`, statements);
 
 /** Runs, as root, a statement that the user passed to this package's CLI. Returns the result as a table. */
-export const runCliStatement = async (
+export const runSqlFromCli = async (
   _: RunContext<unknown>,
   guest: GaleraGuest,
   statementWords: string[],
@@ -52,13 +52,13 @@ export const loadDumpCommand = async (_: RunContext<unknown>, guest: GaleraGuest
 });
 
 /** Runs read-only statements as root, and returns the rows with tab-separated columns. */
-export const query = (guest: GaleraGuest, statements: string): Promise<string> =>
-  guest.probe(`${rootClientCommand(guest)} --connect-timeout=5`, statements);
+export const querySqlAsRoot = (guest: GaleraGuest, statements: string): Promise<string> =>
+  guest.probe(`${rootSqlClientCommand(guest)} --connect-timeout=5`, statements);
 
 /** Returns a member's wsrep status, or the reason why its server did not report it. */
 export async function queryWsrepStatus(guest: GaleraGuest): Promise<{ view?: WsrepStatus; why: string }> {
   const rows = await guest.probe(
-    `${rootClientCommand(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'" 2>&1 || true`,
+    `${rootSqlClientCommand(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'" 2>&1 || true`,
   );
   return parseWsrepStatus(rows);
 }

@@ -1,9 +1,9 @@
 import {
-  describeMarker,
-  describeUncertainState,
+  describeVolumeMarker,
+  describeNeitherUpNorDown,
   summarizeMembers,
   statusesWhere,
-  type UnknownStatus,
+  type UnobservedMemberStatus,
   type CommonHostStatus as PreparedMember,
   type Statuses as StatusesOf,
 } from "../../member/status";
@@ -24,7 +24,7 @@ export type DataDirectoryState =
   | { is: "whole" | "torn" | "partial"; uuid: string; seqno: number; safeToBootstrap: boolean; asked?: false };
 
 /** The state of a reachable member's host: its packages, volume and configuration. */
-export interface Prepared extends PreparedMember {
+export interface GaleraHostStatus extends PreparedMember {
   /** Set if the member keeps an older major version's default settings, to match the members that it joined. */
   olderDefaults?: true;
   /** The major version of the member's system tables, as recorded by `mariadb-upgrade`. */
@@ -49,10 +49,10 @@ export interface Prepared extends PreparedMember {
  * - `accounts`: a value that identifies the set of SQL accounts on the member.
  */
 export type Status =
-  | UnknownStatus
-  | ({ is: "down"; data: DataDirectoryState } & Prepared)
-  | ({ is: "starting" } & Prepared)
-  | ({ is: "silent"; why: string; lockedOut?: true } & Prepared)
+  | UnobservedMemberStatus
+  | ({ is: "down"; data: DataDirectoryState } & GaleraHostStatus)
+  | ({ is: "starting" } & GaleraHostStatus)
+  | ({ is: "silent"; why: string; lockedOut?: true } & GaleraHostStatus)
   | ({
       is: "up";
       primary: boolean;
@@ -64,19 +64,19 @@ export type Status =
       current: boolean;
       committed?: number;
       written?: number;
-    } & Prepared);
+    } & GaleraHostStatus);
 
 export type Statuses = StatusesOf<Status>;
 
 /**
  * Checks whether a member in this wsrep state serves clients: it is in the primary component, and Synced or a donor.
  */
-export const isServingState = (primary: boolean, state = ""): boolean =>
+export const isServingWsrepState = (primary: boolean, state = ""): boolean =>
   primary && ["Synced", "Donor/Desynced"].includes(state);
 
-export const isServing = (status: Status) => status.is === "up" && isServingState(status.primary, status.state);
+export const isServing = (status: Status) => status.is === "up" && isServingWsrepState(status.primary, status.state);
 /** Checks whether a member's server is running but no longer accepts root as its administrator. */
-export const isLockedOut = (status: Status): boolean => status.is === "silent" && status.lockedOut === true;
+export const isRootLoginRejected = (status: Status): boolean => status.is === "silent" && status.lockedOut === true;
 export const isUpOrStarting = ({ is }: Status) => is === "up" || is === "starting";
 /** Checks whether a member's server is running, or would start at the next boot. */
 export const isRunningOrStartsAtBoot = (status: Status) =>
@@ -84,23 +84,24 @@ export const isRunningOrStartsAtBoot = (status: Status) =>
   status.is === "silent" ||
   (status.is === "down" && status.data.is !== "none" && !status.left);
 
-export const isPrepared = ({ installed, mounted, configured }: Prepared): boolean => installed && mounted && configured;
+export const isHostSetupComplete = ({ installed, mounted, configured }: GaleraHostStatus): boolean =>
+  installed && mounted && configured;
 
 /** Checks whether a cluster can be started from this data. */
 export const canBootstrapFrom = (data: DataDirectoryState): data is Exclude<DataDirectoryState, { is: "none" }> =>
   data.is === "whole" || data.is === "torn";
 
 /** Checks whether a data directory's seqno is known, or can be found by wsrep recovery. */
-export const hasRecoverablePosition = (data: DataDirectoryState): data is Exclude<DataDirectoryState, { is: "none" }> =>
-  data.is !== "none" && (data.is !== "partial" || isKnownUuid(data.uuid));
+export const hasRecoverableSeqno = (data: DataDirectoryState): data is Exclude<DataDirectoryState, { is: "none" }> =>
+  data.is !== "none" && (data.is !== "partial" || isNonZeroUuid(data.uuid));
 
-export const isKnownUuid = (uuid: string): boolean => !/^[0-]*$/.test(uuid);
+export const isNonZeroUuid = (uuid: string): boolean => !/^[0-]*$/.test(uuid);
 
 /** Returns the cluster state UUID of a running member or of a stopped member's data, if it is known. */
 export function stateUuidOf(status: Status): string | undefined {
   const data = status.is === "down" && canBootstrapFrom(status.data) ? status.data : undefined;
   const uuid = status.is === "up" ? status.uuid : data?.uuid;
-  return uuid !== undefined && isKnownUuid(uuid) ? uuid : undefined;
+  return uuid !== undefined && isNonZeroUuid(uuid) ? uuid : undefined;
 }
 
 export const stateUuidsOf = (statuses: Statuses) =>
@@ -110,7 +111,7 @@ export const stateUuidsOf = (statuses: Statuses) =>
  * Checks whether the serving members run the same version but have different SQL accounts. This happens after a dump is
  * restored, because the restore fills the account tables of only one member.
  */
-export function haveDivergentAccounts(statuses: Statuses): boolean {
+export function accountsDifferBetweenMembers(statuses: Statuses): boolean {
   const withAccounts = statuses.flatMap(([, status]) =>
     status.is === "up" && isServing(status) && status.accounts !== undefined ? [status] : [],
   );
@@ -158,13 +159,13 @@ function describeMember(status: Status): string {
     const component = status.primary ? "Primary" : "non-Primary";
     return `up (${component}, ${status.state}, size ${status.size}, ${status.uuid}${position})`;
   }
-  if (status.is !== "down") return describeUncertainState(status);
-  return `down ${describeData(status.data, status.hasHadData)}${describeMarker(status)}`;
+  if (status.is !== "down") return describeNeitherUpNorDown(status);
+  return `down ${describeData(status.data, status.hasHadData)}${describeVolumeMarker(status)}`;
 }
 
 function describeData(data: DataDirectoryState, hasHadData: boolean): string {
   if (data.is === "none") return hasHadData ? "without data (data lost)" : "without data";
-  const position = isKnownUuid(data.uuid) ? ` ${data.uuid}:${data.seqno}` : "";
+  const position = isNonZeroUuid(data.uuid) ? ` ${data.uuid}:${data.seqno}` : "";
   const flag = data.safeToBootstrap ? " (safe to bootstrap)" : "";
   return `with ${data.is} data${position}${flag}`;
 }

@@ -7,11 +7,11 @@ import { roleOf } from "./roles";
 import {
   administratorLogin,
   providerUserLogin,
-  tryCommand,
-  acceptsLogin,
+  runCommandUnchecked,
+  serverAcceptsLogin,
   majorityWriteConcern,
   providerUserName,
-  requireSuccess,
+  requireCommandSuccess,
   runCommand,
 } from "./mongosh";
 
@@ -26,8 +26,8 @@ const isConfigServer = ({ name }: Guest): boolean => roleOf(name) === "config";
  * provider's own user must be able to log in too.
  */
 export async function hasDesiredPasswords({ passwords }: MongoDbContext, primary: Guest): Promise<boolean> {
-  if (isConfigServer(primary) && !(await acceptsLogin(primary, providerUserLogin))) return false;
-  return acceptsLogin(primary, administratorLogin(passwords[0]));
+  if (isConfigServer(primary) && !(await serverAcceptsLogin(primary, providerUserLogin))) return false;
+  return serverAcceptsLogin(primary, administratorLogin(passwords[0]));
 }
 
 /** Creates the users of a replica set, or updates their passwords if they already exist. */
@@ -40,10 +40,10 @@ export async function createOrUpdateUsers(cluster: MongoDbContext, primary: Gues
 async function createOrUpdateUser(primary: Guest, name: string, password: string): Promise<void> {
   const account = { pwd: password, roles: ["root"], ...majorityWriteConcern };
   const create = { createUser: name, ...account };
-  const reply = await tryCommand(primary, create);
+  const reply = await runCommandUnchecked(primary, create);
   if (reply.errmsg?.includes("already exists")) await runCommand(primary, { updateUser: name, ...account });
-  else requireSuccess(primary, create, reply);
+  else requireCommandSuccess(primary, create, reply);
 }
 
-export const secure: ActionHandler = async (cluster, { name }) =>
+export const updateUserPasswords: ActionHandler = async (cluster, { name }) =>
   createOrUpdateUsers(cluster, (await waitForPrimary(cluster, name)).guest);

@@ -1,4 +1,4 @@
-import { findCommand, type Command, type CursorReply } from "./mongosh";
+import { buildFindCommand, type Command, type CursorReply } from "./mongosh";
 import type { ShardingState } from "./status";
 
 /** A document in the `config.shards` collection. */
@@ -11,16 +11,16 @@ export interface ShardEntry {
  * The document that the provider stores in the `admin` database while it has the balancer paused. If `pulumi up` is
  * interrupted, this document tells the next run to resume the balancer.
  */
-export const balancerPauseMarker = { collection: "datastores", document: { _id: "balancer paused" } };
+export const balancerPausedRecord = { collection: "datastores", document: { _id: "balancer paused" } };
 
 /** The queries that read the shard list and the balancer state from a config server. */
-export const catalogQueries: Command[] = [
-  findCommand("config.shards"),
-  findCommand("config.settings", { _id: "balancer" }),
-  findCommand(`admin.${balancerPauseMarker.collection}`, balancerPauseMarker.document),
+export const shardingStateQueries: Command[] = [
+  buildFindCommand("config.shards"),
+  buildFindCommand("config.settings", { _id: "balancer" }),
+  buildFindCommand(`admin.${balancerPausedRecord.collection}`, balancerPausedRecord.document),
 ];
 
-export type CatalogReplies = [
+export type ShardingStateReplies = [
   CursorReply<ShardEntry>,
   CursorReply<{ stopped?: boolean; mode?: string }>,
   CursorReply<object>,
@@ -33,7 +33,7 @@ export const parseShards = ({ cursor }: CursorReply<ShardEntry>): ShardingState[
  * Parses a config server's replies into the list of shards and the balancer state. Throws if a query failed, so that a
  * failure is not mistaken for a cluster without shards.
  */
-export function parseShardingState(replies: CatalogReplies): ShardingState {
+export function parseShardingState(replies: ShardingStateReplies): ShardingState {
   const failed = replies.find(({ cursor }) => !cursor);
   if (failed) throw new Error(`cannot read the list of shards from the config server: ${failed.errmsg}`);
   const [shards, settings, pauseMarkers] = replies;

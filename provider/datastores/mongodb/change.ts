@@ -1,5 +1,5 @@
 import { differingKeys } from "../../document/unknowns";
-import { withAssumedVersion } from "../../planning/versions";
+import { fillInMissingVersion } from "../../planning/versions";
 import type { ArgumentChange } from "../datastore";
 import type { Options } from "./options";
 import type { Role } from "./roles";
@@ -11,14 +11,17 @@ const roles: Role[] = ["config", "shard", "router"];
  * Predicts a member's status after the cluster's arguments have changed, but before the change is applied. For example,
  * a new setting marks the member as needing a restart.
  */
-export function withPendingChange(status: Status, { members, options, passwords }: ArgumentChange<Options>): Status {
+export function statusWithPendingChange(
+  status: Status,
+  { members, options, passwords }: ArgumentChange<Options>,
+): Status {
   if (!("configured" in status)) return status;
   const affectedRoles = status.is === "up" ? [roleFromStatus(status)] : roles;
   const settings = options
     ? affectedRoles.flatMap((role) => describeChangedSettings(role, options.was, options.wanted))
     : [];
   return {
-    ...withAssumedVersion(status, options?.was),
+    ...fillInMissingVersion(status, options?.was),
     ...afterMemberChange(status, members),
     ...(settings.length > 0 && { configured: false, settings: [...new Set(settings)].join(", ") }),
     ...(status.is === "up" && settings.length > 0 && { current: false }),

@@ -1,38 +1,38 @@
 import { createHash } from "node:crypto";
-import type { Authority } from "../../document/inputs";
+import type { CertificateAuthority } from "../../document/inputs";
 import { mountPoint } from "../../guest/volume";
 import type { RunContext } from "../../member/runContext";
 import type { Member, ClusterSpec } from "../../planning/spec";
 import { trustBundleOf } from "../../security/bundle";
-import { ports } from "./requirements";
+import { portsByRole } from "./requirements";
 import type { Options } from "./options";
-import { groupOf, roleOf } from "./roles";
+import { memberGroupNameOf, roleOf } from "./roles";
 
 export type MongoDbContext = RunContext<Options>;
 
 /** The name of MongoDB's data directory, which is directly below the data volume's mount point. */
-export const dataDirectory = "mongodb";
-export const dataPath = `${mountPoint}/${dataDirectory}`;
+export const dataDirectoryName = "mongodb";
+export const dataDirectoryPath = `${mountPoint}/${dataDirectoryName}`;
 export const configDirectory = "/etc/datastores/mongodb";
-export const optionsFile = `${configDirectory}/server.conf`;
-export const authorityFile = `${configDirectory}/ca.pem`;
+export const serverConfigFile = `${configDirectory}/server.conf`;
+export const caCertificateFile = `${configDirectory}/ca.pem`;
 /** The file with the member's private key and certificate. MongoDB requires both in one file. */
-export const identityFile = `${configDirectory}/identity.pem`;
+export const certificateKeyFile = `${configDirectory}/identity.pem`;
 /** The file with the shared secret that members use to authenticate to each other. */
 export const keyFile = `${configDirectory}/keyfile`;
 /** The path of a copy of the server's config file, made at each start. It shows which settings are in effect. */
-export const runningOptionsFile = "/run/datastores/options";
+export const runningConfigCopyFile = "/run/datastores/options";
 /**
  * While this file exists, a router refuses to start, even after a reboot. Config servers and shard members store the
  * same flag on their data volume instead.
  */
-export const routerHoldFile = `${configDirectory}/held`;
+export const keepRouterStoppedFile = `${configDirectory}/held`;
 
 const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
 /** Returns a member's `address:port`, which is how MongoDB identifies it. */
 export const hostAndPortOf = ({ name, address }: Pick<Member, "name" | "address">): string =>
-  `${address}:${ports[roleOf(name)]}`;
+  `${address}:${portsByRole[roleOf(name)]}`;
 
 /** Returns the name of the member at `address:port`, or the host string itself if it belongs to no member. */
 export const memberNameOfHost = ({ spec, leaving }: MongoDbContext, host: string): string =>
@@ -40,13 +40,13 @@ export const memberNameOfHost = ({ spec, leaving }: MongoDbContext, host: string
 
 /** Returns a replica set's seed list in the format that MongoDB's commands and settings expect: `name/host,host`. */
 export const seedListOf = (members: Member[]): string =>
-  `${groupOf(members[0]!.name)}/${members.map(hostAndPortOf).join()}`;
+  `${memberGroupNameOf(members[0]!.name)}/${members.map(hostAndPortOf).join()}`;
 
 /**
  * Returns the first line of the server's config file: a comment with a hash of the user's settings. If the hash has
  * changed since the server started, the server needs a restart.
  */
-export function settingsHashHeader(
+export function renderSettingsHashComment(
   { configuration, restartTrigger = "", upgradeTrigger = "" }: Options,
   member: string,
 ): string {
@@ -55,19 +55,19 @@ export function settingsHashHeader(
 }
 
 /** Renders the config file for a member's mongod or mongos. The body is JSON, which is also valid YAML. */
-export function renderOptionsFile(
+export function renderServerConfigFile(
   { members, options }: ClusterSpec<Options>,
   self: Member,
-  authority: Pick<Authority, "certificate" | "trusted">,
+  authority: Pick<CertificateAuthority, "certificate" | "trusted">,
 ): string {
   const role = roleOf(self.name);
   const settings = {
-    "net.port": ports[role],
+    "net.port": portsByRole[role],
     "net.bindIp": `127.0.0.1,${self.address}`,
     "net.unixDomainSocket.enabled": false,
     "net.tls.mode": "requireTLS",
-    "net.tls.certificateKeyFile": identityFile,
-    "net.tls.CAFile": authorityFile,
+    "net.tls.certificateKeyFile": certificateKeyFile,
+    "net.tls.CAFile": caCertificateFile,
     "net.tls.allowConnectionsWithoutCertificates": true,
     "security.keyFile": keyFile,
     // With the bypass, any local user could create the first administrator. The provider uses the key file instead.
@@ -75,13 +75,13 @@ export function renderOptionsFile(
     ...(role === "router"
       ? { "sharding.configDB": seedListOf(members.filter(({ name }) => roleOf(name) === "config")) }
       : {
-          "storage.dbPath": dataPath,
-          "replication.replSetName": groupOf(self.name),
+          "storage.dbPath": dataDirectoryPath,
+          "replication.replSetName": memberGroupNameOf(self.name),
           "sharding.clusterRole": `${role}svr`,
         }),
     ...options.configuration[role],
   };
-  return `${settingsHashHeader(options, self.name)}
+  return `${renderSettingsHashComment(options, self.name)}
 # Certificates of the authority ${sha256(trustBundleOf(authority))}
 ${JSON.stringify(expandDottedKeys(settings), undefined, 2)}
 `;

@@ -1,10 +1,10 @@
 import { Refused } from "../../errors";
-import { namesOf } from "../../member/status";
-import type { Recovery } from "../../planning/spec";
-import { evidenceHashOf, dataPositionOf } from "./evidence";
-import { groupOf } from "./roles";
+import { namesFromStatuses } from "../../member/status";
+import type { RecoveryDecision } from "../../planning/spec";
+import { hashMemberOptimes, formatLastAppliedOptime } from "./evidence";
+import { memberGroupNameOf } from "./roles";
 import { memberWithNewestData, type ReplicaSet } from "./sets";
-import { describeMembers, isServing, runningMembers, type Status, type RunningStatus } from "./status";
+import { describeMemberStatuses, isServingClients, runningMembers, type Status, type RunningStatus } from "./status";
 
 /** The voting members of a replica set that has no primary, and which of them are available. */
 interface Votes {
@@ -20,7 +20,7 @@ interface Votes {
  * Lists the voting members of a replica set that has no primary, and which of them are available. Returns undefined if
  * the set has a primary or was never initiated.
  */
-export function votesWithoutPrimary({ statuses, primary }: ReplicaSet): Votes | undefined {
+export function tallyVotersIfNoPrimary({ statuses, primary }: ReplicaSet): Votes | undefined {
   const views = runningMembers(statuses).filter(([, view]) => view.set !== undefined && view.state !== "removed");
   const best = memberWithNewestData(views);
   if (primary || !best) return undefined;
@@ -28,21 +28,23 @@ export function votesWithoutPrimary({ statuses, primary }: ReplicaSet): Votes | 
   return {
     newestMember: best,
     voters,
-    available: namesOf(views.filter(([name, view]) => voters.includes(name) && isServing(view))),
+    available: namesFromStatuses(views.filter(([name, view]) => voters.includes(name) && isServingClients(view))),
   };
 }
 
 /** Returns whether a replica set has too few available voters to elect a primary. */
 export function hasLostMajority(set: ReplicaSet): boolean {
-  const votes = votesWithoutPrimary(set);
+  const votes = tallyVotersIfNoPrimary(set);
   return votes !== undefined && votes.available.length <= votes.voters.length / 2;
 }
 
 /** Returns the members that the user may choose for a forced recovery: the available voters with the newest data. */
 function recoveryCandidates(set: ReplicaSet): string[] {
-  const { newestMember: best, available: there } = votesWithoutPrimary(set)!;
-  return namesOf(
-    set.statuses.filter(([name, status]) => there.includes(name) && dataPositionOf(status) === dataPositionOf(best[1])),
+  const { newestMember: best, available: there } = tallyVotersIfNoPrimary(set)!;
+  return namesFromStatuses(
+    set.statuses.filter(
+      ([name, status]) => there.includes(name) && formatLastAppliedOptime(status) === formatLastAppliedOptime(best[1]),
+    ),
   );
 }
 
@@ -51,10 +53,10 @@ function recoveryCandidates(set: ReplicaSet): string[] {
  * writes, so a forced reconfiguration could create a second primary.
  */
 const unobservedVoters = (set: ReplicaSet): string[] =>
-  votesWithoutPrimary(set)!.voters.filter((name) => !namesOf(set.statuses).includes(name));
+  tallyVotersIfNoPrimary(set)!.voters.filter((name) => !namesFromStatuses(set.statuses).includes(name));
 
 /** Returns the part of an error message that tells the user how to recover a replica set that lost its majority. */
-export function recoveryAdvice(set: ReplicaSet): string {
+export function adviceForLostMajority(set: ReplicaSet): string {
   const mainAdvice =
     "attach the volumes that hold the other members' data. If those volumes are lost, acknowledged writes may be lost too, so restore a backup into a new cluster";
   const [from] = recoveryCandidates(set);
@@ -64,7 +66,7 @@ export function recoveryAdvice(set: ReplicaSet): string {
   if (from === undefined) return mainAdvice;
   if (!set.statuses.some(([name, status]) => name === from && status.is === "up" && status.optime))
     return `${mainAdvice}. To recover from ${from} instead, run \`pulumi refresh\` to see how recent its data is and what to set`;
-  return `${mainAdvice}. To recover from ${from} instead, which has the newest data, set \`recovery: { from: "${from}", evidence: "${evidenceHashOf(set)}" }\``;
+  return `${mainAdvice}. To recover from ${from} instead, which has the newest data, set \`recovery: { from: "${from}", evidence: "${hashMemberOptimes(set)}" }\``;
 }
 
 /**
@@ -75,26 +77,26 @@ export function recoveryAdvice(set: ReplicaSet): string {
  * - Throws if `recovery.evidence`, a hash of the members' optimes, is out of date.
  * - Throws if the member does not have the newest data.
  */
-export function chosenRecoveryMember(recovery: Recovery | undefined, sets: ReplicaSet[]): string | undefined {
-  const set = sets.find(({ name }) => recovery !== undefined && name === groupOf(recovery.from));
+export function memberToRecoverFrom(recovery: RecoveryDecision | undefined, sets: ReplicaSet[]): string | undefined {
+  const set = sets.find(({ name }) => recovery !== undefined && name === memberGroupNameOf(recovery.from));
   if (!recovery || !set || !hasLostMajority(set) || unobservedVoters(set).length > 0) return undefined;
-  if (recovery.evidence !== evidenceHashOf(set))
+  if (recovery.evidence !== hashMemberOptimes(set))
     throw new Refused(
       "cannot recover, because `recovery.evidence` does not match the current state of the members",
-      `${describeMembers(set.statuses)}; the current evidence is "${evidenceHashOf(set)}", but \`recovery.evidence\` is "${recovery.evidence}"`,
-      recoveryAdvice(set),
+      `${describeMemberStatuses(set.statuses)}; the current evidence is "${hashMemberOptimes(set)}", but \`recovery.evidence\` is "${recovery.evidence}"`,
+      adviceForLostMajority(set),
     );
   if (!recoveryCandidates(set).includes(recovery.from))
     throw new Refused(
       "must set `recovery.from` to a member that has the newest data",
-      describeMembers(set.statuses),
-      recoveryAdvice(set),
+      describeMemberStatuses(set.statuses),
+      adviceForLostMajority(set),
     );
   return recovery.from;
 }
 
 /** Predicts the members' statuses after a forced recovery, which makes `chosen` the primary and only voter. */
-export function statusesAfterRecovery(chosen: string, observed: Record<string, Status>): Record<string, Status> {
+export function predictStatusesAfterRecovery(chosen: string, observed: Record<string, Status>): Record<string, Status> {
   const self = observed[chosen] as RunningStatus;
   const others = [...self.voters, ...self.others].filter((name) => name !== chosen);
   const away = others.filter((name) => observed[name]?.is !== "up");

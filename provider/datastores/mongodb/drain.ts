@@ -1,19 +1,19 @@
 import { Refused } from "../../errors";
-import { eventually, type Progress } from "../../eventually";
+import { waitUntil, type ProgressCounters } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import { measureVolumeIo } from "../../guest/traffic";
-import { writeMarker } from "../../guest/volume";
-import { oncePerStep } from "../../member/runContext";
+import { writeVolumeMarker } from "../../guest/volume";
+import { oncePerStepHandler } from "../../member/runContext";
 import { memberNamesOf } from "../../planning/spec";
 import type { MongoDbContext } from "./configuration";
-import { findRunningRouter, stallTimeoutSeconds } from "./healthChecks";
+import { findRunningRouter, noProgressTimeoutSeconds } from "./healthChecks";
 import type { ActionHandler } from "./prepare";
-import { groupOf, roleOf } from "./roles";
-import { pollLongCommand, listShards } from "./sharding";
-import { runReadCommands, tryCommand, requireSuccess, type Reply } from "./mongosh";
+import { memberGroupNameOf, roleOf } from "./roles";
+import { pollLongRunningCommand, listShards } from "./sharding";
+import { runReadCommands, runCommandUnchecked, requireCommandSuccess, type CommandReply } from "./mongosh";
 
 /** The reply to `removeShard`. */
-interface RemoveShardReply extends Reply {
+interface RemoveShardReply extends CommandReply {
   state: string;
   remaining?: { chunks: number };
   /** The databases whose unsharded collections are stored on the shard. */
@@ -26,22 +26,26 @@ interface RemoveShardReply extends Reply {
  * Moves all data of a shard to the other shards, then removes it from the cluster. The balancer keeps moving the data
  * if the run is interrupted.
  */
-export const drain: ActionHandler = oncePerStep(async (cluster, members, { argument: shard = "" }) => {
+export const drainShard: ActionHandler = oncePerStepHandler(async (cluster, members, { argument: shard = "" }) => {
   const router = await findRunningRouter(cluster);
   await refuseJumboChunks(router, shard);
   for (const member of members)
-    await writeMarker(await cluster.guest(member.name), cluster.spec.owner, member, { hasHadData: true, left: true });
+    await writeVolumeMarker(await cluster.guest(member.name), cluster.spec.owner, member, {
+      hasHadData: true,
+      left: true,
+    });
   const sourceMember = await cluster.guest(members[0]!.name);
   const chunks = { most: 0, left: 0 };
-  const progress = async (): Promise<Progress> => ({
+  const progress = async (): Promise<ProgressCounters> => ({
     "chunks moved": chunks.most - chunks.left,
     ...(await measureVolumeIo(sourceMember)),
   });
-  const waitOptions = { seconds: stallTimeoutSeconds, every: 5000, log: router.log, progress };
-  await eventually(`the data of ${shard} to move`, waitOptions, async () => {
+  const waitOptions = { seconds: noProgressTimeoutSeconds, every: 5000, log: router.log, progress };
+  await waitUntil(`the data of ${shard} to move`, waitOptions, async () => {
     const command = { removeShard: shard };
-    const reply = await tryCommand<RemoveShardReply>(router, command);
-    if (reply.codeName === "ShardNotFound" || requireSuccess(router, command, reply).state === "completed") return true;
+    const reply = await runCommandUnchecked<RemoveShardReply>(router, command);
+    if (reply.codeName === "ShardNotFound" || requireCommandSuccess(router, command, reply).state === "completed")
+      return true;
     if (!reply.remaining) return "the balancer is starting to drain the shard";
     chunks.left = reply.remaining.chunks;
     chunks.most = Math.max(chunks.most, chunks.left);
@@ -54,7 +58,11 @@ export const drain: ActionHandler = oncePerStep(async (cluster, members, { argum
 /** Throws if a shard has chunks that are too large for the balancer to move, because its removal would never finish. */
 async function refuseJumboChunks(router: Guest, shard: string): Promise<void> {
   const command = { count: "chunks", $db: "config", query: { shard, jumbo: true } };
-  const { n } = requireSuccess(router, command, (await runReadCommands<[Reply & { n: number }]>(router, command))[0]);
+  const { n } = requireCommandSuccess(
+    router,
+    command,
+    (await runReadCommands<[CommandReply & { n: number }]>(router, command))[0],
+  );
   if (n === 0) return;
   throw new Refused(
     "cannot remove a shard that has chunks too large for the balancer to move",
@@ -72,7 +80,7 @@ async function moveUnshardedData(cluster: MongoDbContext, router: Guest, removal
   if (database === undefined && collection === undefined) return "the shard is deleting the data that has moved";
   const to = await emptiestShard(cluster, router);
   const command = database === undefined ? { moveCollection: collection, toShard: to } : { movePrimary: database, to };
-  const outcome = await pollLongCommand(router, command);
+  const outcome = await pollLongRunningCommand(router, command);
   return outcome === true ? `${database ?? collection} has moved to ${to}` : outcome;
 }
 
@@ -81,14 +89,13 @@ async function emptiestShard(cluster: MongoDbContext, router: Guest): Promise<st
   const shards = await listShards(router);
   const staying = memberNamesOf(cluster.spec)
     .filter((name) => roleOf(name) === "shard")
-    .map(groupOf)
+    .map(memberGroupNameOf)
     .filter((shard) => shards[shard] === "serves");
-  const [{ databases = [] }] = await runReadCommands<[Reply & { databases?: { shards: Record<string, number> }[] }]>(
-    router,
-    {
-      listDatabases: 1,
-    },
-  );
+  const [{ databases = [] }] = await runReadCommands<
+    [CommandReply & { databases?: { shards: Record<string, number> }[] }]
+  >(router, {
+    listDatabases: 1,
+  });
   const bytesOn = (shard: string) => databases.reduce((sum, database) => sum + (database.shards[shard] ?? 0), 0);
   return staying.sort((a, b) => bytesOn(a) - bytesOn(b))[0]!;
 }

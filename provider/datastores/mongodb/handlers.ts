@@ -1,22 +1,22 @@
-import { eventually } from "../../eventually";
+import { waitUntil } from "../../waiting";
 import { sh } from "../../guest/shell";
 import { moveOldDataAside } from "../../member/dataDirectory";
 import { mountDataVolume } from "../../member/prepare";
-import { secure } from "./accounts";
-import { dataPath, routerHoldFile } from "./configuration";
-import { drain } from "./drain";
-import { waitForHealthyReplicaSet, gateTimeoutSeconds } from "./healthChecks";
-import { initiate, join, markAsMember } from "./join";
-import { leave, remove } from "./leave";
+import { updateUserPasswords } from "./accounts";
+import { dataDirectoryPath, keepRouterStoppedFile } from "./configuration";
+import { drainShard } from "./drain";
+import { waitForHealthyReplicaSet, healthCheckTimeoutSeconds } from "./healthChecks";
+import { initiateReplicaSet, joinReplicaSet, markVolumeAsHoldingData } from "./join";
+import { removeAndStopMember, removeLostMember } from "./leave";
 import type { Action } from "./plan";
-import { configure, install, type ActionHandler } from "./prepare";
-import { recover } from "./recover";
+import { configureMember, installMongoDb, type ActionHandler } from "./prepare";
+import { forceReplicaSetRecovery } from "./recover";
 import { replicaSetMembersOf } from "./replication";
-import { rebuild, resize, restart } from "./restart";
-import { hasVolume } from "./roles";
-import { addShard, commitFeatureVersion, pauseBalancer, resumeBalancer } from "./sharding";
+import { rebuildMemberServer, resizeMemberServer, restartMember } from "./restart";
+import { memberHasDataVolume } from "./roles";
+import { addShard, setFeatureCompatibilityVersion, pauseBalancer, resumeBalancer } from "./sharding";
 import { runReadCommands } from "./mongosh";
-import { stopAndHold, start } from "./start";
+import { stopMembersAndKeepStopped, startMemberWithExistingData } from "./start";
 
 /**
  * Checks a member at the end of a plan.
@@ -26,13 +26,21 @@ import { stopAndHold, start } from "./start";
  */
 const verify: ActionHandler = async (cluster, member, { on }) => {
   const guest = await cluster.guest(member.name);
-  if (!hasVolume(member.name)) {
-    await eventually(`${guest.name} to reach all shards`, { seconds: gateTimeoutSeconds, log: guest.log }, async () => {
-      // Without the invalidation, a router caches the previous password for 30 seconds.
-      const replies = await runReadCommands(guest, { invalidateUserCache: 1 }, { listDatabases: 1, maxTimeMS: 30_000 });
-      return replies.find(({ ok }) => ok !== 1)?.errmsg ?? true;
-    });
-    await guest.run(sh`rm -f ${routerHoldFile}`);
+  if (!memberHasDataVolume(member.name)) {
+    await waitUntil(
+      `${guest.name} to reach all shards`,
+      { seconds: healthCheckTimeoutSeconds, log: guest.log },
+      async () => {
+        // Without the invalidation, a router caches the previous password for 30 seconds.
+        const replies = await runReadCommands(
+          guest,
+          { invalidateUserCache: 1 },
+          { listDatabases: 1, maxTimeMS: 30_000 },
+        );
+        return replies.find(({ ok }) => ok !== 1)?.errmsg ?? true;
+      },
+    );
+    await guest.run(sh`rm -f ${keepRouterStoppedFile}`);
     return;
   }
   const setMembers = replicaSetMembersOf(cluster, member.name).filter((name) => on.includes(name));
@@ -40,31 +48,31 @@ const verify: ActionHandler = async (cluster, member, { on }) => {
   if (member.name !== setMembers[0]) return;
   await waitForHealthyReplicaSet(cluster, member.name);
   for (const each of cluster.spec.members.filter(({ name }) => setMembers.includes(name)))
-    await markAsMember(cluster, each);
+    await markVolumeAsHoldingData(cluster, each);
 };
 
 /** Maps each action in a plan, such as `install` or `restart`, to the function that performs it. */
-export const handlers: Record<Action, ActionHandler> = {
-  install,
+export const handlersByAction: Record<Action, ActionHandler> = {
+  install: installMongoDb,
   mount: mountDataVolume,
-  configure,
-  start,
-  secure,
-  clean: (cluster, member) => moveOldDataAside(cluster, member, dataPath),
-  bootstrap: initiate,
-  initiate,
-  recover,
-  remove,
-  join,
+  configure: configureMember,
+  start: startMemberWithExistingData,
+  secure: updateUserPasswords,
+  clean: (cluster, member) => moveOldDataAside(cluster, member, dataDirectoryPath),
+  bootstrap: initiateReplicaSet,
+  initiate: initiateReplicaSet,
+  recover: forceReplicaSetRecovery,
+  remove: removeLostMember,
+  join: joinReplicaSet,
   add: addShard,
   pause: pauseBalancer,
-  restart,
-  resize,
-  rebuild,
+  restart: restartMember,
+  resize: resizeMemberServer,
+  rebuild: rebuildMemberServer,
   resume: resumeBalancer,
-  drain,
-  leave,
-  commit: commitFeatureVersion,
-  hold: stopAndHold,
+  drain: drainShard,
+  leave: removeAndStopMember,
+  commit: setFeatureCompatibilityVersion,
+  hold: stopMembersAndKeepStopped,
   verify,
 };

@@ -1,5 +1,5 @@
 import { isConnectionLost, errorMessage } from "../../errors";
-import { eventually } from "../../eventually";
+import { waitUntil } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { isUnitConfirmedStopped, readUnitState } from "../../guest/unit";
@@ -7,7 +7,7 @@ import { memberNamesOf } from "../../planning/spec";
 import { summarizeMembers } from "../../member/status";
 import { memberNameOfHost, type MongoDbContext } from "./configuration";
 import {
-  hasAllData,
+  isPrimaryOrSecondary,
   secondsBehindPrimary,
   maxLagSeconds,
   lastAppliedOptime,
@@ -17,13 +17,13 @@ import {
   type ReplicaSetConfig,
   type ReplicationInfo,
 } from "./replication";
-import { groupOf, hasVolume } from "./roles";
+import { memberGroupNameOf, memberHasDataVolume } from "./roles";
 import { systemdUnitOf } from "./vendor";
 
 /** The timeout for waits that involve no data transfer, such as waiting for an election. */
-export const gateTimeoutSeconds = 300;
+export const healthCheckTimeoutSeconds = 300;
 /** The time without progress after which a long operation, such as an initial sync, times out. */
-export const stallTimeoutSeconds = 1800;
+export const noProgressTimeoutSeconds = 1800;
 
 /** Queries the replication state of these members in parallel. An unreachable member gets an undefined `state`. */
 export async function queryReplicationOfMembers(
@@ -45,7 +45,7 @@ export async function queryReplicationOfMembers(
 }
 
 /** The primary of a replica set, and the set's configuration. */
-export interface Primary {
+export interface ReplicaSetPrimary {
   guest: Guest;
   config: ReplicaSetConfig;
   replication: ReplicationInfo;
@@ -61,16 +61,16 @@ const findCurrentPrimary = (replicationByMember: Map<string, ReplicationInfo>): 
     .sort(([, a], [, b]) => lastAppliedOptime(b)![0] - lastAppliedOptime(a)![0])[0];
 
 /** Waits until a member's replica set has a primary, and returns that primary. */
-export async function waitForPrimary(cluster: MongoDbContext, member: string): Promise<Primary> {
+export async function waitForPrimary(cluster: MongoDbContext, member: string): Promise<ReplicaSetPrimary> {
   const { log } = await cluster.guest(member);
   let found: [string, ReplicationInfo] | undefined;
-  await eventually(
-    `${groupOf(member)} to have a primary`,
-    { seconds: gateTimeoutSeconds, every: 2000, log },
+  await waitUntil(
+    `${memberGroupNameOf(member)} to have a primary`,
+    { seconds: healthCheckTimeoutSeconds, every: 2000, log },
     async () => {
       const replicationByMember = await queryReplicationOfMembers(cluster, replicaSetMembersOf(cluster, member));
       found = findCurrentPrimary(replicationByMember);
-      return found !== undefined || summarizeReplication(replicationByMember);
+      return found !== undefined || summarizeReplicationStates(replicationByMember);
     },
   );
   const [name, replication] = found!;
@@ -82,7 +82,7 @@ export const describeReplicationState = (name: string, replication: ReplicationI
   `${name} is ${statePhrase(replication)}`;
 
 /** Describes the replication states of several members for a message, grouping the members with the same state. */
-export const summarizeReplication = (replicationByMember: Map<string, ReplicationInfo>): string =>
+export const summarizeReplicationStates = (replicationByMember: Map<string, ReplicationInfo>): string =>
   summarizeMembers([...replicationByMember], statePhrase);
 
 const statePhrase = ({ state, status }: ReplicationInfo): string => state ?? `not responding (${status.errmsg})`;
@@ -97,11 +97,11 @@ const statePhrase = ({ state, status }: ReplicationInfo): string => state ?? `no
 export async function waitForHealthyReplicaSet(cluster: MongoDbContext, member: string): Promise<void> {
   const { log } = await cluster.guest(member);
   const members = replicaSetMembersOf(cluster, member);
-  const waitOptions = { seconds: gateTimeoutSeconds, steady: 2, every: 1000, log };
-  await eventually(`${groupOf(member)} to be a healthy replica set`, waitOptions, async () => {
+  const waitOptions = { seconds: healthCheckTimeoutSeconds, steady: 2, every: 1000, log };
+  await waitUntil(`${memberGroupNameOf(member)} to be a healthy replica set`, waitOptions, async () => {
     const replicationByMember = await queryReplicationOfMembers(cluster, members);
     const primary = [...replicationByMember.values()].find(({ state, config }) => state === "primary" && config);
-    if (!primary) return `no primary: ${summarizeReplication(replicationByMember)}`;
+    if (!primary) return `no primary: ${summarizeReplicationStates(replicationByMember)}`;
     const voters = primary
       .config!.members.filter(({ votes }) => votes > 0)
       .map(({ host }) => memberNameOfHost(cluster, host));
@@ -117,7 +117,7 @@ export async function waitForHealthyReplicaSet(cluster: MongoDbContext, member: 
 /** Returns the reason why a voter is unhealthy, or an empty array if it is healthy. */
 function voterProblems(name: string, replication: ReplicationInfo | undefined, primary: ReplicationInfo): string[] {
   if (!replication) return [`${name} has a vote but is not a member of this cluster`];
-  if (!hasAllData(replication)) return [describeReplicationState(name, replication)];
+  if (!isPrimaryOrSecondary(replication)) return [describeReplicationState(name, replication)];
   if (reportedPrimaryHost(replication) !== reportedPrimaryHost(primary))
     return [`${name} does not follow the current primary`];
   if (replication.config?.version !== primary.config!.version)
@@ -128,7 +128,7 @@ function voterProblems(name: string, replication: ReplicationInfo | undefined, p
 
 /** Returns a running router, to which cluster-wide commands can be sent. */
 export async function findRunningRouter(cluster: MongoDbContext): Promise<Guest> {
-  const routers = memberNamesOf(cluster.spec).filter((name) => !hasVolume(name));
+  const routers = memberNamesOf(cluster.spec).filter((name) => !memberHasDataVolume(name));
   for (const name of routers) {
     const guest = await cluster.guest(name);
     if ((await readUnitState(guest, systemdUnitOf(name))) === "active") return guest;

@@ -1,30 +1,30 @@
 import { Refused } from "../../errors";
-import { eventually } from "../../eventually";
+import { waitUntil } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import { measureVolumeIo } from "../../guest/traffic";
 import { isUnitConfirmedStopped, readUnitState } from "../../guest/unit";
-import { observeDataVolume, writeMarker } from "../../guest/volume";
+import { observeDataVolume, writeVolumeMarker } from "../../guest/volume";
 import type { Member } from "../../planning/spec";
 import { createOrUpdateUsers } from "./accounts";
 import { hostAndPortOf, type MongoDbContext } from "./configuration";
 import {
-  gateTimeoutSeconds,
+  healthCheckTimeoutSeconds,
   waitForPrimary,
   throwIfServerExited,
-  stallTimeoutSeconds,
+  noProgressTimeoutSeconds,
   describeReplicationState,
 } from "./healthChecks";
-import { detectDataScript } from "./observe";
+import { detectExistingDataScript } from "./observe";
 import type { ActionHandler } from "./prepare";
 import {
-  hasAllData,
+  isPrimaryOrSecondary,
   secondsBehindPrimary,
   maxLagSeconds,
   replicaSetMembersOf,
   queryReplicationInfo,
 } from "./replication";
-import { groupOf, roleOf } from "./roles";
-import { runReadCommands, tryCommand, requireSuccess, type Reply } from "./mongosh";
+import { memberGroupNameOf, roleOf } from "./roles";
+import { runReadCommands, runCommandUnchecked, requireCommandSuccess, type CommandReply } from "./mongosh";
 import { startServer } from "./start";
 import { systemdUnitOf } from "./vendor";
 import { setVotingStatus, votingStatusOf } from "./votes";
@@ -33,24 +33,28 @@ import { setVotingStatus, votingStatusOf } from "./votes";
  * Records on a member's volume that it holds cluster data. From then on, mongod starts at boot, but refuses to start if
  * its data directory is empty.
  */
-export const markAsMember = async ({ guest, spec }: MongoDbContext, member: Member): Promise<boolean> =>
-  writeMarker(await guest(member.name), spec.owner, member, { hasHadData: true, left: false });
+export const markVolumeAsHoldingData = async ({ guest, spec }: MongoDbContext, member: Member): Promise<boolean> =>
+  writeVolumeMarker(await guest(member.name), spec.owner, member, { hasHadData: true, left: false });
 
 /** Initiates a replica set with a single member, and creates its administrator. */
-export const initiate: ActionHandler = async (cluster, member) => {
+export const initiateReplicaSet: ActionHandler = async (cluster, member) => {
   await refuseIfOtherMemberHasData(cluster, member);
   await startServer(cluster, member);
   const guest = await cluster.guest(member.name);
-  const config = { _id: groupOf(member.name), members: [{ _id: 0, host: hostAndPortOf(member) }] };
+  const config = { _id: memberGroupNameOf(member.name), members: [{ _id: 0, host: hostAndPortOf(member) }] };
   const command = { replSetInitiate: { ...config, ...(roleOf(member.name) === "config" && { configsvr: true }) } };
-  const reply = await tryCommand(guest, command);
-  if (reply.codeName !== "AlreadyInitialized") requireSuccess(guest, command, reply);
-  await eventually(`${guest.name} to accept writes`, { seconds: gateTimeoutSeconds, log: guest.log }, async () => {
-    const [hello] = await runReadCommands<[Reply & { isWritablePrimary?: boolean }]>(guest, { hello: 1 });
-    return hello.isWritablePrimary === true || (hello.errmsg ?? "it is not primary yet");
-  });
+  const reply = await runCommandUnchecked(guest, command);
+  if (reply.codeName !== "AlreadyInitialized") requireCommandSuccess(guest, command, reply);
+  await waitUntil(
+    `${guest.name} to accept writes`,
+    { seconds: healthCheckTimeoutSeconds, log: guest.log },
+    async () => {
+      const [hello] = await runReadCommands<[CommandReply & { isWritablePrimary?: boolean }]>(guest, { hello: 1 });
+      return hello.isWritablePrimary === true || (hello.errmsg ?? "it is not primary yet");
+    },
+  );
   await createOrUpdateUsers(cluster, guest);
-  await markAsMember(cluster, member);
+  await markVolumeAsHoldingData(cluster, member);
 };
 
 /**
@@ -61,7 +65,7 @@ async function refuseIfOtherMemberHasData(cluster: MongoDbContext, first: Member
   const others = replicaSetMembersOf(cluster, first.name).filter((name) => name !== first.name);
   for (const other of [...cluster.spec.members, ...cluster.leaving].filter(({ name }) => others.includes(name))) {
     const guest = await cluster.guest(other.name);
-    const [{ hasHadData }, data] = await observeDataVolume(guest, cluster.spec.owner, other, detectDataScript);
+    const [{ hasHadData }, data] = await observeDataVolume(guest, cluster.spec.owner, other, detectExistingDataScript);
     const isDown = isUnitConfirmedStopped(await readUnitState(guest, systemdUnitOf(other.name)));
     if (!hasHadData && (isDown ? data === "" : (await queryReplicationInfo(guest)).state === "new")) continue;
     throw new Refused(
@@ -76,10 +80,10 @@ async function refuseIfOtherMemberHasData(cluster: MongoDbContext, first: Member
  * Adds a member to its replica set. The member gets no vote until it has synced all data, because its vote could
  * otherwise elect a primary that is missing an acknowledged write.
  */
-export const join: ActionHandler = async (cluster, member) => {
+export const joinReplicaSet: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   const isRunning = (await readUnitState(guest, systemdUnitOf(member.name))) === "active";
-  if (!isRunning || !hasAllData(await queryReplicationInfo(guest))) {
+  if (!isRunning || !isPrimaryOrSecondary(await queryReplicationInfo(guest))) {
     const { config } = await waitForPrimary(cluster, member.name);
     if (votingStatusOf(config, member) === "with a vote") await setVotingStatus(cluster, member, "without a vote");
     await startServer(cluster, member);
@@ -87,18 +91,18 @@ export const join: ActionHandler = async (cluster, member) => {
   }
   await waitForInitialSync(cluster, guest);
   await setVotingStatus(cluster, member, "with a vote");
-  await markAsMember(cluster, member);
+  await markVolumeAsHoldingData(cluster, member);
 };
 
 /** Waits until a member has synced all data and caught up with its primary. Times out only if the transfer stalls. */
 const waitForInitialSync = (cluster: MongoDbContext, guest: Guest): Promise<void> =>
-  eventually(
+  waitUntil(
     `${guest.name} to sync all data`,
-    { seconds: stallTimeoutSeconds, every: 2000, log: guest.log, progress: () => measureVolumeIo(guest) },
+    { seconds: noProgressTimeoutSeconds, every: 2000, log: guest.log, progress: () => measureVolumeIo(guest) },
     async () => {
       await throwIfServerExited(guest);
       const replication = await queryReplicationInfo(guest);
-      if (!hasAllData(replication)) return describeReplicationState(guest.name, replication);
+      if (!isPrimaryOrSecondary(replication)) return describeReplicationState(guest.name, replication);
       const lag = secondsBehindPrimary(replication, (await waitForPrimary(cluster, guest.name)).replication);
       return lag <= maxLagSeconds || `it is ${lag} s behind the primary`;
     },

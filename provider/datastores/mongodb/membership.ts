@@ -1,7 +1,7 @@
-import { namesOf, namesWhere } from "../../member/status";
-import { inBatches, sequentialSteps, parallelSteps, type Step } from "../../planning/step";
-import { groupOf } from "./roles";
-import { configuredMembersOf, isRemovedShard, syncedVotersOf, type ReplicaSet } from "./sets";
+import { namesFromStatuses, memberNamesWhere } from "../../member/status";
+import { batchRollingUpdateSteps, sequentialSteps, parallelSteps, type Step } from "../../planning/step";
+import { memberGroupNameOf } from "./roles";
+import { membersInReplicaSetConfig, isRemovedShard, syncedVotersOf, type ReplicaSet } from "./sets";
 import { runningMembers, type ShardingState, type Statuses } from "./status";
 
 /** The cluster's replica sets and shards, and its members split into those to keep and those to remove. */
@@ -20,13 +20,13 @@ type FillAction = "bootstrap" | "initiate" | "remove" | "join";
  * Plans the cleanup of members that were removed earlier and are now being added again. Their old data is obsolete, so
  * the steps move it aside. Members of a removed shard may still be running, so they are stopped first.
  */
-export function planCleanupOfReturningMembers(membership: Membership): Step<"leave" | "clean">[] {
+export function planCleanupOfRejoiningMembers(membership: Membership): Step<"leave" | "clean">[] {
   const { sets, sharding, staying } = membership;
   const retired = sets.filter((set) => isRemovedShard(set, sharding)).flatMap((set) => set.staying);
-  const running = namesWhere(staying, ({ is }, name) => retired.includes(name) && is === "up");
+  const running = memberNamesWhere(staying, ({ is }, name) => retired.includes(name) && is === "up");
   const former = formerMembers(membership);
-  const stopping = namesOf(runningMembers(former));
-  const left = namesWhere([...staying, ...former], (status) => status.is === "down" && status.left);
+  const stopping = namesFromStatuses(runningMembers(former));
+  const left = memberNamesWhere([...staying, ...former], (status) => status.is === "down" && status.left);
   return [
     ...parallelSteps("leave", stopping).map((step) => ({ ...step, argument: "shard" })),
     ...parallelSteps("leave", running).map((step) => ({
@@ -48,7 +48,7 @@ function formerMembers({ sets, sharding, leaving }: Membership): Statuses {
   const returning = sets
     .filter((set) => set.staying.length > 0 && isRemoved(set) && (isRemovedShard(set, sharding) || !set.primary))
     .map(({ name }) => name);
-  return leaving.filter(([name]) => returning.includes(groupOf(name)));
+  return leaving.filter(([name]) => returning.includes(memberGroupNameOf(name)));
 }
 
 /**
@@ -62,7 +62,7 @@ export function planReplicaSetJoins({ sets, sharding }: Membership): Step<FillAc
   const queueOf = (set: ReplicaSet) =>
     planFillRounds(isRemovedShard(set, sharding) ? { ...set, primary: undefined } : set);
   const [config, shards] = [false, true].map((isShard) => sets.filter((set) => set.isShard === isShard).map(queueOf));
-  return [config!, shards!].flatMap((queues) => inBatches(queues, Infinity, []));
+  return [config!, shards!].flatMap((queues) => batchRollingUpdateSteps(queues, Infinity, []));
 }
 
 /**
@@ -72,7 +72,7 @@ export function planReplicaSetJoins({ sets, sharding }: Membership): Step<FillAc
 function planFillRounds(set: ReplicaSet): Step<FillAction>[][] {
   const { isShard, primary, statuses, staying } = set;
   const voters = syncedVotersOf(set);
-  const configuredMembers = configuredMembersOf(set);
+  const configuredMembers = membersInReplicaSetConfig(set);
   const missing = staying.filter((name) => !voters.includes(name));
   if (!primary) {
     const [first, ...others] = missing;
@@ -81,7 +81,7 @@ function planFillRounds(set: ReplicaSet): Step<FillAction>[][] {
       ...sequentialSteps<FillAction>("join", others),
     ].map((step) => [step]);
   }
-  const alive = namesWhere(statuses, ({ is }) => is === "up");
+  const alive = memberNamesWhere(statuses, ({ is }) => is === "up");
   const dead = configuredMembers.filter((name) => !staying.includes(name) && !alive.includes(name));
   const lost = missing.filter((name) => configuredMembers.includes(name));
   return [
@@ -121,11 +121,11 @@ export const planShardAdditions = ({ sets, sharding }: Membership): Step<"add">[
  */
 export function planMemberRemovals(membership: Membership): Step<"drain" | "leave">[] {
   const { sets, sharding, leaving } = membership;
-  const stopped = namesOf(formerMembers(membership));
-  const running = namesWhere(leaving, ({ is }, name) => is === "up" && !stopped.includes(name));
+  const stopped = namesFromStatuses(formerMembers(membership));
+  const running = memberNamesWhere(leaving, ({ is }, name) => is === "up" && !stopped.includes(name));
   const primaries = sets.flatMap(({ primary }) => primary?.[0] ?? []);
   const leavingShards = sets.filter(({ staying }) => staying.length === 0);
-  const isInRemainingSet = (name: string) => !leavingShards.some((set) => set.name === groupOf(name));
+  const isInRemainingSet = (name: string) => !leavingShards.some((set) => set.name === memberGroupNameOf(name));
   const leavingIndividually = running.filter(isInRemainingSet);
   return [
     ...sequentialSteps("leave", [
@@ -133,7 +133,7 @@ export function planMemberRemovals(membership: Membership): Step<"drain" | "leav
       ...leavingIndividually.filter((name) => primaries.includes(name)),
     ]),
     ...leavingShards.flatMap(({ name, statuses }) => {
-      const on = namesOf(runningMembers(statuses));
+      const on = namesFromStatuses(runningMembers(statuses));
       const needsDrain = sharding !== undefined && name in sharding.shards;
       return [
         ...parallelSteps("drain", needsDrain ? on : []).map((step) => ({

@@ -1,17 +1,29 @@
-import { defaultModel, pickPersistentFields, readyHostStatus, type StatusModel } from "../../member/model";
-import { namesOf } from "../../member/status";
-import { groupOf, hasVolume, roleOf } from "./roles";
+import {
+  defaultStatusModel,
+  pickFieldsSurvivingRestart,
+  readyHostStatus,
+  type StatusPredictionModel,
+} from "../../member/model";
+import { namesFromStatuses } from "../../member/status";
+import { memberGroupNameOf, memberHasDataVolume, roleOf } from "./roles";
 import { groupIntoReplicaSets, type ReplicaSet } from "./sets";
-import { isServing, runningMembers, type Status, type Statuses, type RunningStatus, type ServerView } from "./status";
+import {
+  isServingClients,
+  runningMembers,
+  type Status,
+  type Statuses,
+  type RunningStatus,
+  type ServerReportedState,
+} from "./status";
 
 /** The functions that predict the status of MongoDB members during `pulumi preview`, without connecting to them. */
-export const model: StatusModel<Status> = {
-  ...defaultModel,
+export const memberStatusModel: StatusPredictionModel<Status> = {
+  ...defaultStatusModel,
   healthy: (name, members, last) => ({
     ...healthyStatus(members, name),
-    ...(last && "installed" in last && pickPersistentFields(last, ["left"])),
+    ...(last && "installed" in last && pickFieldsSurvivingRestart(last, ["left"])),
   }),
-  isServing,
+  isServing: isServingClients,
   // Without a primary the optime does not advance, and the user may need it to choose a member to recover from.
   volatileFields: (status) =>
     status.is === "up" && status.hasNoPrimary ? ["away", "space"] : ["away", "optime", "space"],
@@ -22,14 +34,14 @@ export const model: StatusModel<Status> = {
 /** Returns the status that the member `name` has when it is healthy. `names` lists all members of the cluster. */
 function healthyStatus(names: string[], name: string): RunningStatus {
   const view = { is: "up" as const, others: [], secured: true, current: true, ...readyHostStatus };
-  if (!hasVolume(name)) return { ...view, state: "routes", voters: [] };
-  const group = groupOf(name);
-  const shards = names.filter((each) => roleOf(each) === "shard").map(groupOf);
+  if (!memberHasDataVolume(name)) return { ...view, state: "routes", voters: [] };
+  const group = memberGroupNameOf(name);
+  const shards = names.filter((each) => roleOf(each) === "shard").map(memberGroupNameOf);
   return {
     ...view,
     state: "secondary",
     set: `known-${group}`,
-    voters: names.filter((each) => groupOf(each) === group),
+    voters: names.filter((each) => memberGroupNameOf(each) === group),
     ...(roleOf(name) === "config" && {
       sharding: { shards: Object.fromEntries(shards.map((shard) => [shard, "serves"])), balancer: "on" },
     }),
@@ -41,10 +53,12 @@ function afterElections(statuses: Statuses): Record<string, Status> {
   const sets = new Map(groupIntoReplicaSets([], statuses).map((set) => [set.name, set]));
   return Object.fromEntries(
     statuses.map(([name, status]) => {
-      const set = sets.get(groupOf(name));
+      const set = sets.get(memberGroupNameOf(name));
       return [
         name,
-        set && status.is === "up" && isServing(status) ? { ...status, ...expectedReplicaSetView(set, name) } : status,
+        set && status.is === "up" && isServingClients(status)
+          ? { ...status, ...expectedReplicaSetView(set, name) }
+          : status,
       ];
     }),
   );
@@ -54,14 +68,17 @@ function afterElections(statuses: Statuses): Record<string, Status> {
  * Predicts what a primary or secondary will report about its replica set, such as its own state and the voting members.
  * If the set has no majority, no member is predicted to be primary.
  */
-function expectedReplicaSetView({ primary, statuses }: ReplicaSet, name: string): Partial<ServerView> {
-  const serving = runningMembers(statuses).filter(([, status]) => isServing(status));
+function expectedReplicaSetView({ primary, statuses }: ReplicaSet, name: string): Partial<ServerReportedState> {
+  const serving = runningMembers(statuses).filter(([, status]) => isServingClients(status));
   // Prefer a member that was really observed over one that is only assumed to be healthy.
   const [leader, referenceView] = primary ?? serving.find(([, { set }]) => !set?.startsWith("known-")) ?? serving[0]!;
   const voters = [
-    ...new Set([...referenceView.voters, ...namesOf(serving).filter((each) => !referenceView.others.includes(each))]),
+    ...new Set([
+      ...referenceView.voters,
+      ...namesFromStatuses(serving).filter((each) => !referenceView.others.includes(each)),
+    ]),
   ];
-  const away = voters.filter((each) => !namesOf(serving).includes(each));
+  const away = voters.filter((each) => !namesFromStatuses(serving).includes(each));
   const isPrimary = name === leader && away.length < voters.length / 2;
   const { set, others, sharding } = referenceView;
   return {

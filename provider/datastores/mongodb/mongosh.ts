@@ -1,21 +1,21 @@
 import { CommandFailed, isConnectionLost } from "../../errors";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { hasVolume } from "./roles";
-import { requestLoopScript, type Login } from "./mongoshScripts";
+import { memberHasDataVolume } from "./roles";
+import { renderCommandLoopScript, type Login } from "./mongoshScripts";
 
 /** A MongoDB database command in Extended JSON. `$db` is the database to run it on, and defaults to `admin`. */
 export type Command = Record<string, unknown> & { $db?: string };
 
 /** The fields that every command reply has. */
-export interface Reply {
+export interface CommandReply {
   ok: number;
   codeName?: string;
   errmsg?: string;
 }
 
 /** The reply to a `find` or an `aggregate`. */
-export interface CursorReply<Document> extends Reply {
+export interface CursorReply<Document> extends CommandReply {
   cursor?: { firstBatch: Document[] };
 }
 
@@ -29,7 +29,7 @@ const timeoutSeconds = { probe: 50, run: 150 };
  * The shell code to put before a mongosh command. It sets a temporary home directory, so that mongosh leaves no log or
  * history. It also turns standard input into a pipe, because mongosh opens standard input as `/dev/stdin`.
  */
-export const mongoshPrefix = `home=$(mktemp -d); trap 'rm -rf "$home"' EXIT; exec < <(cat 2>&-); HOME=$home`;
+export const mongoshShellPrefix = `home=$(mktemp -d); trap 'rm -rf "$home"' EXIT; exec < <(cat 2>&-); HOME=$home`;
 
 /** Shell code that raises mongosh's CPU priority above MongoDB's, so that mongosh starts in time on a busy host. */
 const raisePriority = "renice --priority -10 $$ >/dev/null 2>&1 || true;";
@@ -47,7 +47,7 @@ export const administratorLogin = (password: string): Login => ({ user: "admin",
  * the provider uses its own user.
  */
 const providerLoginFor = (member: string): Login =>
-  hasVolume(member) ? { user: "__system", source: "local" } : providerUserLogin;
+  memberHasDataVolume(member) ? { user: "__system", source: "local" } : providerUserLogin;
 
 /** A request to the mongosh process on a member: the credentials and the commands to run. Sent as one JSON line. */
 export interface MongoshRequest {
@@ -62,22 +62,25 @@ export interface MongoshRequest {
  * a member share one mongosh process.
  */
 async function runMongosh(guest: Guest, mode: "probe" | "run", request: MongoshRequest): Promise<string> {
-  const shell = sh`mongosh --quiet --norc --nodb --eval ${requestLoopScript(guest.name)}`;
+  const shell = sh`mongosh --quiet --norc --nodb --eval ${renderCommandLoopScript(guest.name)}`;
   const line = `${JSON.stringify({ ...request, milliseconds: timeoutSeconds[mode] * 1000 })}\n`;
   if (mode === "run")
-    return guest.run(`${raisePriority} ${mongoshPrefix} timeout ${timeoutSeconds.run} ${shell} 2>&1 || true`, line);
-  return guest.probe(`${raisePriority} ${mongoshPrefix} ${shell}`, line, { keep: true }).catch((error) => {
+    return guest.run(
+      `${raisePriority} ${mongoshShellPrefix} timeout ${timeoutSeconds.run} ${shell} 2>&1 || true`,
+      line,
+    );
+  return guest.probe(`${raisePriority} ${mongoshShellPrefix} ${shell}`, line, { keep: true }).catch((error) => {
     if (!(error instanceof CommandFailed) || isConnectionLost(error)) throw error;
     return error.stderr;
   });
 }
 
 /** Logs in with mongosh and sends commands. If the login fails, every reply holds that error. */
-async function sendRequest(guest: Guest, mode: "probe" | "run", request: MongoshRequest): Promise<Reply[]> {
+async function sendRequest(guest: Guest, mode: "probe" | "run", request: MongoshRequest): Promise<CommandReply[]> {
   const text = await runMongosh(guest, mode, request);
   const lines = text.split("\n").filter(Boolean);
   const answer = lines.find((line) => line.startsWith("[{"));
-  const replies = answer ? (JSON.parse(answer) as Reply[]) : [];
+  const replies = answer ? (JSON.parse(answer) as CommandReply[]) : [];
   const unanswered = {
     ok: 0,
     errmsg: replies.at(-1)?.errmsg ?? lines[0] ?? `no answer within ${timeoutSeconds[mode]} s`,
@@ -86,26 +89,39 @@ async function sendRequest(guest: Guest, mode: "probe" | "run", request: Mongosh
 }
 
 /** Sends read-only commands to a member's server, and returns their replies. */
-export async function runReadCommands<Replies extends Reply[]>(guest: Guest, ...commands: Command[]): Promise<Replies> {
+export async function runReadCommands<Replies extends CommandReply[]>(
+  guest: Guest,
+  ...commands: Command[]
+): Promise<Replies> {
   return (await sendRequest(guest, "probe", { login: providerLoginFor(guest.name), commands })) as Replies;
 }
 
 /** Runs a MongoDB command that changes something. Returns the reply, even if the server rejects the command. */
-export async function tryCommand<Answer extends Reply>(guest: Guest, command: Command): Promise<Answer> {
+export async function runCommandUnchecked<Answer extends CommandReply>(
+  guest: Guest,
+  command: Command,
+): Promise<Answer> {
   return (await sendRequest(guest, "run", { login: providerLoginFor(guest.name), commands: [command] }))[0] as Answer;
 }
 
 /** Runs a MongoDB command that changes something. Throws if the command fails. */
 export async function runCommand(guest: Guest, command: Command): Promise<void> {
-  requireSuccess(guest, command, await tryCommand(guest, command));
+  requireCommandSuccess(guest, command, await runCommandUnchecked(guest, command));
 }
 
 /**
  * Returns the reply if its command succeeded, and throws otherwise. The error omits the command's values, because they
  * may include a password.
  */
-export function requireSuccess<Answer extends Reply>(guest: Guest, command: Command, reply: Answer): Answer {
-  const { writeErrors = [], writeConcernError } = reply as { writeErrors?: Reply[]; writeConcernError?: Reply };
+export function requireCommandSuccess<Answer extends CommandReply>(
+  guest: Guest,
+  command: Command,
+  reply: Answer,
+): Answer {
+  const { writeErrors = [], writeConcernError } = reply as {
+    writeErrors?: CommandReply[];
+    writeConcernError?: CommandReply;
+  };
   const failure = reply.ok === 1 ? (writeErrors[0] ?? writeConcernError) : reply;
   if (!failure) return reply;
   throw new Error(
@@ -116,20 +132,20 @@ export function requireSuccess<Answer extends Reply>(guest: Guest, command: Comm
 const ping = { ping: 1 };
 
 /** Pings a server without authenticating, and returns its reply. */
-export const pingWithoutLogin = async (guest: Guest): Promise<Reply> =>
+export const pingWithoutLogin = async (guest: Guest): Promise<CommandReply> =>
   (await sendRequest(guest, "probe", { commands: [ping] }))[0]!;
 
 /** Returns whether a server accepts these credentials. Throws on any error other than failed authentication. */
-export async function acceptsLogin(guest: Guest, login: Login): Promise<boolean> {
+export async function serverAcceptsLogin(guest: Guest, login: Login): Promise<boolean> {
   const reply = (await sendRequest(guest, "probe", { login, commands: [ping], anew: true }))[0]!;
-  return !reply.errmsg?.includes("Authentication failed") && requireSuccess(guest, ping, reply).ok === 1;
+  return !reply.errmsg?.includes("Authentication failed") && requireCommandSuccess(guest, ping, reply).ok === 1;
 }
 
 /** The command option that makes a write wait until a majority of the members has it. */
 export const majorityWriteConcern = { writeConcern: { w: "majority", wtimeout: 60_000 } };
 
 /** Returns a `find` command that reads all matching documents of a small collection from the server's local data. */
-export const findCommand = (namespace: string, filter: object = {}): Command => {
+export const buildFindCommand = (namespace: string, filter: object = {}): Command => {
   const [$db, collection] = namespace.split(".");
   return { find: collection, $db, filter, batchSize: 10_000, readConcern: { level: "local" } };
 };

@@ -1,5 +1,5 @@
-import { authorityFile, keyFile } from "./configuration";
-import { ports } from "./requirements";
+import { caCertificateFile, keyFile } from "./configuration";
+import { portsByRole } from "./requirements";
 import { roleOf } from "./roles";
 
 /** MongoDB credentials. `password` defaults to the key file's content. `source` is the authentication database. */
@@ -13,15 +13,15 @@ export interface Login {
 const connectFunctionSource = (member: string): string => `function connectAs(login, milliseconds) {
   const { user, password = fs.readFileSync("${keyFile}", "utf8").trim(), source } = login ?? { password: "" };
   const [before, after] = login ? [user + ":" + encodeURIComponent(password) + "@", "&authSource=" + source] : ["", ""];
-  const options = "directConnection=true&serverMonitoringMode=poll&tls=true&tlsCAFile=${authorityFile}&serverSelectionTimeoutMS=20000&socketTimeoutMS=";
-  return new Mongo("mongodb://" + before + "127.0.0.1:${ports[roleOf(member)]}/?" + options + milliseconds + after);
+  const options = "directConnection=true&serverMonitoringMode=poll&tls=true&tlsCAFile=${caCertificateFile}&serverSelectionTimeoutMS=20000&socketTimeoutMS=";
+  return new Mongo("mongodb://" + before + "127.0.0.1:${portsByRole[roleOf(member)]}/?" + options + milliseconds + after);
 }`;
 
 /**
  * Returns a mongosh script that logs in to the member's local server and assigns the connection to `db`. The connection
  * has no socket timeout.
  */
-export const loginScript = (member: string, login: Login): string =>
+export const renderLoginScript = (member: string, login: Login): string =>
   `${connectFunctionSource(member)}\ndb = connectAs(${JSON.stringify(login)}, 0).getDB("admin");`;
 
 /**
@@ -70,7 +70,7 @@ for (let line = nextLine(); line; line = nextLine()) {
  *
  * The script is wrapped in `Function(...)` so that mongosh does not transpile it, which would take a second.
  */
-export function requestLoopScript(member: string): string {
+export function renderCommandLoopScript(member: string): string {
   const body = `return (async () => { ${connectFunctionSource(member)}\n${requestLoopSource} })()`;
   return `Function(${JSON.stringify(body)})()`;
 }

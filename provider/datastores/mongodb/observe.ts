@@ -1,7 +1,7 @@
 import { TimedOut } from "../../errors";
-import { eventually, Interrupted } from "../../eventually";
+import { waitUntil, WaitCancelled } from "../../waiting";
 import type { Guest } from "../../guest/guest";
-import { missingPackages } from "../../guest/packages";
+import { findMissingPackages } from "../../guest/packages";
 import { parseKeyValues, sh } from "../../guest/shell";
 import { isUnitDown, readUnitState } from "../../guest/unit";
 import { measureDiskUsage } from "../../member/dataDirectory";
@@ -10,31 +10,31 @@ import {
   observeMemberVolume,
   parsePackageStatus,
   printCertificatesScript,
-  printServerVersionAndGuardScript,
+  printInstallStatusScript,
   printUnheldPackageScript,
   type ObservedVolume,
   type UnusableVolumeStatus,
 } from "../../member/observe";
-import { isUpgraded, printUpgradeMarkerScript } from "../../member/upgrade";
+import { isPackageUpgradeApplied, printLastUpgradeHashScript } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
 import { hasDesiredPasswords } from "./accounts";
-import { catalogQueries, parseShardingState, type CatalogReplies } from "./catalog";
+import { shardingStateQueries, parseShardingState, type ShardingStateReplies } from "./catalog";
 import {
-  dataDirectory,
-  dataPath,
+  dataDirectoryName,
+  dataDirectoryPath,
   configDirectory,
-  settingsHashHeader,
-  routerHoldFile,
+  renderSettingsHashComment,
+  keepRouterStoppedFile,
   keyFile,
   memberNameOfHost,
-  optionsFile,
-  renderOptionsFile,
-  runningOptionsFile,
+  serverConfigFile,
+  renderServerConfigFile,
+  runningConfigCopyFile,
   type MongoDbContext,
 } from "./configuration";
 import {
-  replicaSetQueries,
-  hasAllData,
+  replSetStatusAndConfigCommands,
+  isPrimaryOrSecondary,
   lastAppliedOptime,
   reportedPrimaryHost,
   parseReplicationInfo,
@@ -42,19 +42,19 @@ import {
   type ReplSetStatus,
   type ReplicationInfo,
 } from "./replication";
-import { hasVolume, roleOf } from "./roles";
-import { runReadCommands, pingWithoutLogin, type Reply } from "./mongosh";
-import type { HostStatus, Status, ServerView } from "./status";
-import { softwareOf, systemdUnitOf } from "./vendor";
+import { memberHasDataVolume, roleOf } from "./roles";
+import { runReadCommands, pingWithoutLogin, type CommandReply } from "./mongosh";
+import type { HostStatus, Status, ServerReportedState } from "./status";
+import { softwareForMember, systemdUnitOf } from "./vendor";
 
 /** A shell snippet that prints "data" if the data directory below `$root` is not empty. */
-export const detectDataScript = `[ -z "$(ls -A "$root/${dataDirectory}" 2>/dev/null)" ] || echo data`;
+export const detectExistingDataScript = `[ -z "$(ls -A "$root/${dataDirectoryName}" 2>/dev/null)" ] || echo data`;
 
 /** How long to wait for a starting server to find its primary. After that, the server's status is reported as it is. */
 const settleSeconds = 45;
 
 /** Returns a member's current status, covering its packages, volume, data and server. Changes nothing. */
-export async function observe(cluster: MongoDbContext, member: Member): Promise<Status> {
+export async function observeMemberStatus(cluster: MongoDbContext, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
   const server = await (cluster.passive ? queryServerState(guest) : queryServerOnceSettled(guest));
   const { unit, told: replication } = server;
@@ -75,12 +75,12 @@ async function observeVolume(
   member: Member,
   unit: string,
 ): Promise<ObservedVolume | UnusableVolumeStatus> {
-  if (hasVolume(member.name))
+  if (memberHasDataVolume(member.name))
     return observeMemberVolume(guest, cluster, member, {
-      below: detectDataScript,
+      below: detectExistingDataScript,
       ...(!isUnitDown(unit) && { server: `MongoDB is ${unit}` }),
     });
-  const isHeld = (await guest.probe(sh`[ ! -e ${routerHoldFile} ] || echo held`)) !== "";
+  const isHeld = (await guest.probe(sh`[ ! -e ${keepRouterStoppedFile} ] || echo held`)) !== "";
   return { marks: { mounted: false, hasHadData: false, left: false, ...(isHeld && { held: true }) }, answer: "" };
 }
 
@@ -92,30 +92,30 @@ export interface ServerState {
   /** The feature compatibility version. */
   features?: string;
   /** The shard list and balancer state. Set only for a config server. */
-  catalog?: CatalogReplies;
+  catalog?: ShardingStateReplies;
 }
 
-type FeatureVersionReply = Reply & { featureCompatibilityVersion?: { version: string } };
+type FeatureVersionReply = CommandReply & { featureCompatibilityVersion?: { version: string } };
 
 export async function queryServerState(guest: Guest): Promise<ServerState> {
   const unit = await readUnitState(guest, systemdUnitOf(guest.name));
   if (unit !== "active") return { unit };
-  if (!hasVolume(guest.name)) {
+  if (!memberHasDataVolume(guest.name)) {
     // Ping without authenticating, because a login on a router depends on the config servers.
     const status = await pingWithoutLogin(guest);
     return { unit, told: { status, state: status.ok === 1 ? "routes" : undefined } };
   }
   const isConfig = roleOf(guest.name) === "config";
   const [status, config, features, ...catalog] = await runReadCommands<
-    [ReplSetStatus, ReplSetConfigReply, FeatureVersionReply, ...CatalogReplies]
+    [ReplSetStatus, ReplSetConfigReply, FeatureVersionReply, ...ShardingStateReplies]
   >(
     guest,
-    ...replicaSetQueries,
+    ...replSetStatusAndConfigCommands,
     { getParameter: 1, featureCompatibilityVersion: 1 },
-    ...(isConfig ? catalogQueries : []),
+    ...(isConfig ? shardingStateQueries : []),
   );
   const replication = parseReplicationInfo(status, config);
-  if (!hasAllData(replication)) return { unit, told: replication };
+  if (!isPrimaryOrSecondary(replication)) return { unit, told: replication };
   return {
     unit,
     told: replication,
@@ -131,7 +131,7 @@ export async function queryServerState(guest: Guest): Promise<ServerState> {
 async function queryServerOnceSettled(guest: Guest): Promise<ServerState> {
   let last!: ServerState;
   const waitOptions = { seconds: settleSeconds, every: 2000, log: guest.log };
-  await eventually("MongoDB to be either ready or stopped", waitOptions, async () => {
+  await waitUntil("MongoDB to be either ready or stopped", waitOptions, async () => {
     last = await queryServerState(guest);
     if (!last.told) return isUnitDown(last.unit) || `its unit is ${last.unit}`;
     return (
@@ -140,7 +140,7 @@ async function queryServerOnceSettled(guest: Guest): Promise<ServerState> {
       "its replica set has no primary"
     );
   }).catch((error) => {
-    if (!(error instanceof TimedOut || error instanceof Interrupted)) throw error;
+    if (!(error instanceof TimedOut || error instanceof WaitCancelled)) throw error;
   });
   return last;
 }
@@ -150,7 +150,7 @@ async function observeView(
   guest: Guest,
   cluster: MongoDbContext,
   server: ServerState & { told: ReplicationInfo },
-): Promise<Omit<ServerView, "current">> {
+): Promise<Omit<ServerReportedState, "current">> {
   const { told: replication, features, catalog } = server;
   return {
     state: replication.state!,
@@ -159,7 +159,9 @@ async function observeView(
     ...(features && { features }),
     // Only the primary is checked, because secondaries replicate its accounts.
     secured: replication.state !== "primary" || (await hasDesiredPasswords(cluster, guest)),
-    ...(hasVolume(guest.name) && { space: await measureDiskUsage(guest, dataPath, ["journal", "diagnostic.data"]) }),
+    ...(memberHasDataVolume(guest.name) && {
+      space: await measureDiskUsage(guest, dataDirectoryPath, ["journal", "diagnostic.data"]),
+    }),
   };
 }
 
@@ -167,7 +169,7 @@ async function observeView(
 function replicaSetView(
   cluster: MongoDbContext,
   replication: ReplicationInfo,
-): Pick<ServerView, "voters" | "others" | "set" | "optime" | "away" | "hasNoPrimary"> {
+): Pick<ServerReportedState, "voters" | "others" | "set" | "optime" | "away" | "hasNoPrimary"> {
   const { state, status, config } = replication;
   if (!config) return { voters: [], others: [] };
   const namesByVote = (hasVote: boolean) =>
@@ -188,26 +190,28 @@ function replicaSetView(
 /** Returns the state of a member's packages, settings and certificates. */
 async function observeInstallation(guest: Guest, cluster: MongoDbContext, member: Member) {
   const { spec, authority } = cluster;
-  const { server, families, packages } = softwareOf(spec.options, member.name);
-  const missing = await missingPackages(guest, packages);
+  const { server, families, packages } = softwareForMember(spec.options, member.name);
+  const missing = await findMissingPackages(guest, packages);
   const answers = parseKeyValues(
     await guest.probe(
       [
-        printServerVersionAndGuardScript(server.name),
+        printInstallStatusScript(server.name),
         printUnheldPackageScript(families),
-        printUpgradeMarkerScript,
-        `echo "options=$(base64 -w 0 ${optionsFile} 2>/dev/null)"`,
-        `echo "running=$(head -n 1 ${runningOptionsFile} 2>/dev/null)"`,
+        printLastUpgradeHashScript,
+        `echo "options=$(base64 -w 0 ${serverConfigFile} 2>/dev/null)"`,
+        `echo "running=$(head -n 1 ${runningConfigCopyFile} 2>/dev/null)"`,
         `[ -s ${keyFile} ] || echo keyless=yes`,
-        printCertificatesScript(configDirectory, optionsFile, "Certificates of the authority"),
+        printCertificatesScript(configDirectory, serverConfigFile, "Certificates of the authority"),
       ].join("\n"),
     ),
   );
   const options = Buffer.from(answers.options ?? "", "base64").toString();
   return {
     ...parsePackageStatus(answers, missing, cluster),
-    configured: !answers.keyless && options === renderOptionsFile(spec, member, authority),
-    current: answers.running === settingsHashHeader(spec.options, member.name) && isUpgraded(answers, cluster),
+    configured: !answers.keyless && options === renderServerConfigFile(spec, member, authority),
+    current:
+      answers.running === renderSettingsHashComment(spec.options, member.name) &&
+      isPackageUpgradeApplied(answers, cluster),
     ...parseCertificateStatus(answers, cluster),
   };
 }

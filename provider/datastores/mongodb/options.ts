@@ -1,5 +1,11 @@
 import { z } from "zod";
-import { majorVersionSchema, mustBe, packageSourceSchema, restartTrigger, upgradeTrigger } from "../options";
+import {
+  majorVersionSchema,
+  mustBeError,
+  packageSourceSchema,
+  restartTriggerSchema,
+  upgradeTriggerSchema,
+} from "../options";
 
 /** The mongod.conf settings that this package manages, each with the reason why users cannot set it. */
 const managedSettings: [RegExp, string][] = [
@@ -22,7 +28,7 @@ const managedSettings: [RegExp, string][] = [
 ];
 
 /** Returns the reason why this package manages a setting, or undefined if users may set it. */
-export const managedSettingReason = (key: string): string | undefined =>
+export const whySettingIsReserved = (key: string): string | undefined =>
   managedSettings.find(([pattern]) => pattern.test(key))?.[1];
 
 /**
@@ -36,25 +42,25 @@ const settings = z
       .regex(/^[a-z][A-Za-z0-9]*(\.[A-Za-z][A-Za-z0-9]*)+$/, {
         error: "must be a dotted mongod.conf setting name, such as net.maxIncomingConnections",
       })
-      .refine((key) => managedSettingReason(key) === undefined, {
-        error: ({ input }) => `cannot be set, because ${managedSettingReason(String(input))}. Remove it`,
+      .refine((key) => whySettingIsReserved(key) === undefined, {
+        error: ({ input }) => `cannot be set, because ${whySettingIsReserved(String(input))}. Remove it`,
       }),
-    z.union([z.string(), z.number(), z.boolean()], mustBe("a string, a number or a boolean")),
-    mustBe("an object whose keys are setting names"),
+    z.union([z.string(), z.number(), z.boolean()], mustBeError("a string, a number or a boolean")),
+    mustBeError("an object whose keys are setting names"),
   )
   .default({});
 
-export const options = z.strictObject({
-  restartTrigger,
-  upgradeTrigger,
-  vendor: z.enum(["mongodb", "percona"], mustBe('"mongodb" or "percona"')).default("mongodb"),
+export const optionsSchema = z.strictObject({
+  restartTrigger: restartTriggerSchema,
+  upgradeTrigger: upgradeTriggerSchema,
+  vendor: z.enum(["mongodb", "percona"], mustBeError('"mongodb" or "percona"')).default("mongodb"),
   version: majorVersionSchema("8.0"),
   packages: packageSourceSchema,
   configuration: z
     .strictObject(
       { config: settings, shard: settings, router: settings },
-      mustBe("an object with the keys config, shard and router"),
+      mustBeError("an object with the keys config, shard and router"),
     )
     .default({ config: {}, shard: {}, router: {} }),
 });
-export type Options = z.infer<typeof options>;
+export type Options = z.infer<typeof optionsSchema>;

@@ -1,32 +1,32 @@
 import { planContextOf, planHostPreparation, type PlanContext as BasePlanContext } from "../../member/planContext";
-import { namesWhere, type Statuses as StatusesOf } from "../../member/status";
-import { membershipOf, type Membership } from "../../member/membership";
+import { memberNamesWhere, type Statuses as StatusesOf } from "../../member/status";
+import { groupMembersForPlanning, type Membership } from "../../member/membership";
 import {
-  stepsWithoutMembers,
+  buildPlaceholderSteps,
   restartUnresponsiveSteps,
   parallelSteps,
-  pendingChangeNote,
+  stepNoteForPendingChange,
   type Step,
 } from "../../planning/step";
 import { planShutdown } from "../../planning/shutdown";
-import type { Desired } from "../../planning/spec";
-import { chosenRecoveryMember, hasLostMajority, statusesAfterRecovery } from "./decision";
+import type { DesiredClusterState } from "../../planning/spec";
+import { memberToRecoverFrom, hasLostMajority, predictStatusesAfterRecovery } from "./decision";
 import { upgradePaths } from "./upgradePaths";
 import {
   planShardAdditions,
-  planCleanupOfReturningMembers,
+  planCleanupOfRejoiningMembers,
   planReplicaSetJoins,
   planMemberRemovals,
 } from "./membership";
-import { model } from "./model";
-import { balancerSteps, planRollingRestart } from "./restarts";
-import { groupOf, hasVolume, roleOf, type Role } from "./roles";
-import { checkSafety, checkRunningCluster } from "./rules";
-import { configuredMembersOf, groupIntoReplicaSets, shardingStateOf, type ReplicaSet } from "./sets";
+import { memberStatusModel } from "./model";
+import { planBalancerPauseOrResume, planRollingRestart } from "./restarts";
+import { memberGroupNameOf, memberHasDataVolume, roleOf, type Role } from "./roles";
+import { checkSafetyRules, checkRunningClusterCanChange } from "./rules";
+import { membersInReplicaSetConfig, groupIntoReplicaSets, shardingStateOf, type ReplicaSet } from "./sets";
 import {
-  describeMembers,
+  describeMemberStatuses,
   isStartingOrStartable,
-  isServing,
+  isServingClients,
   runningMembers,
   type HostStatus,
   type ShardingState,
@@ -104,24 +104,26 @@ interface PlanContext extends BasePlanContext<Status> {
  * The plan first starts the members that have data. Then it sets up the config servers, the shards and the routers.
  * Finally, it removes unwanted members.
  */
-export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
-  const membership = withRoutersAsMounted(membershipOf(desired, observed, model.afterServerReplaced));
+export function planClusterChanges(desired: DesiredClusterState, observed: Record<string, Status>): Step<Action>[] {
+  const membership = withRoutersAsMounted(
+    groupMembersForPlanning(desired, observed, memberStatusModel.afterServerReplaced),
+  );
   const { counted, staying } = membership;
   if (desired.state === "stopped") return stopInOrder(desired.members, counted);
-  const refusal = checkSafety({ ...membership, replaced: desired.replace ?? [] });
+  const refusal = checkSafetyRules({ ...membership, replaced: desired.replace ?? [] });
   if (refusal) throw refusal;
 
   const context = withReplicaSets(planContextOf(desired, observed, membership, upgradePaths));
   const { guests } = context;
-  const servingMembers = namesWhere(counted, isServing);
+  const servingMembers = memberNamesWhere(counted, isServingClients);
   const preparation = planHostPreparation(context, {
     guests,
     inTurn: servingMembers,
     mayRun: ({ is }) => is !== "down",
-    evidence: describeMembers,
+    evidence: describeMemberStatuses,
   });
-  const returning = [...namesWhere(counted, isStartingOrStartable), ...stoppedDrainingMembers(context)];
-  const silent = namesWhere(staying, ({ is }) => is === "silent");
+  const returning = [...memberNamesWhere(counted, isStartingOrStartable), ...stoppedDrainingMembers(context)];
+  const silent = memberNamesWhere(staying, ({ is }) => is === "silent");
   // Only running members report a replica set's configuration and primary, so the rest is planned after they start.
   if (returning.length > 0 || silent.length > 0)
     return [
@@ -130,19 +132,19 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
       ...restartUnresponsiveSteps(silent),
       ...placeholderSteps(context),
     ];
-  const chosen = chosenRecoveryMember(desired.recovery, context.sets);
+  const chosen = memberToRecoverFrom(desired.recovery, context.sets);
   if (chosen !== undefined) return planRecovery(chosen, context);
-  const clusterRefusal = checkRunningCluster(context);
+  const clusterRefusal = checkRunningClusterCanChange(context);
   if (clusterRefusal) throw clusterRefusal;
 
   const steps = [
     ...preparation,
     ...planPasswordUpdates(context),
-    ...planCleanupOfReturningMembers(context),
+    ...planCleanupOfRejoiningMembers(context),
     ...planReplicaSetJoins(context),
     ...startInOrder(downRouters(context)),
     ...planShardAdditions(context),
-    ...planRollingRestart(context, disruptionLimit(desired.members).most),
+    ...planRollingRestart(context, maxUnavailableMembers(desired.members).most),
     ...planMemberRemovals(context),
     ...planFeatureVersionCommit(context),
   ];
@@ -157,7 +159,7 @@ function planRecovery(chosen: string, context: PlanContext): Step<Action>[] {
   const { desired, observed, sets } = context;
   const isLastRecovery = sets.filter(hasLostMajority).length === 1;
   const laterSteps = isLastRecovery
-    ? plan(desired, statusesAfterRecovery(chosen, observed))
+    ? planClusterChanges(desired, predictStatusesAfterRecovery(chosen, observed))
     : placeholderSteps(context);
   return [{ do: "recover", on: [chosen], note: "discards writes that only the other members had" }, ...laterSteps];
 }
@@ -168,7 +170,7 @@ function withRoutersAsMounted(membership: Membership<Status>): Membership<Status
   const asMounted = (statuses: Statuses): Statuses =>
     statuses.map(([name, status]) => [
       name,
-      hasVolume(name) || !("installed" in status) ? status : { ...status, ...emptyVolume },
+      memberHasDataVolume(name) || !("installed" in status) ? status : { ...status, ...emptyVolume },
     ]);
   const { staying, leaving, counted } = membership;
   return { ...membership, staying: asMounted(staying), leaving: asMounted(leaving), counted: asMounted(counted) };
@@ -197,13 +199,13 @@ const stoppedDrainingMembers = ({ sets, sharding }: PlanContext): string[] =>
   sets
     .filter(({ name }) => sharding !== undefined && name in sharding.shards)
     .flatMap((set) =>
-      namesWhere(
+      memberNamesWhere(
         set.statuses,
         (status, name) =>
           status.is === "down" &&
           status.data &&
           status.left &&
-          (!set.primary || configuredMembersOf(set).includes(name)),
+          (!set.primary || membersInReplicaSetConfig(set).includes(name)),
       ),
     );
 
@@ -224,7 +226,7 @@ const startInOrder = (names: string[]): Step<"start">[] =>
 const hadData = (status: Status): boolean => "hasHadData" in status && status.hasHadData;
 
 const downRouters = ({ staying }: PlanContext): string[] =>
-  namesWhere(staying, ({ is }, name) => is === "down" && !hasVolume(name));
+  memberNamesWhere(staying, ({ is }, name) => is === "down" && !memberHasDataVolume(name));
 
 /**
  * Returns the stopped routers that can be started now. A router needs a majority of the config servers. The result is
@@ -233,7 +235,7 @@ const downRouters = ({ staying }: PlanContext): string[] =>
 const startableRouters = (context: PlanContext): string[] =>
   context.staying.every(
     ([name, status]) =>
-      roleOf(name) !== "config" || isServing(status) || (isStartingOrStartable(status) && hadData(status)),
+      roleOf(name) !== "config" || isServingClients(status) || (isStartingOrStartable(status) && hadData(status)),
   )
     ? downRouters(context)
     : [];
@@ -247,13 +249,13 @@ function stopInOrder(members: string[], counted: Statuses): Step<"pause" | "hold
   const holds = planShutdown({
     members,
     sights: counted,
-    evidence: describeMembers(counted),
-    isIn: isServing,
+    evidence: describeMemberStatuses(counted),
+    isIn: isServingClients,
     inOrder: (running) => [...startOrder].reverse().map((role) => running.filter((name) => roleOf(name) === role)),
   });
-  const runningRouters = namesWhere(counted, ({ is }, name) => is === "up" && !hasVolume(name));
+  const runningRouters = memberNamesWhere(counted, ({ is }, name) => is === "up" && !memberHasDataVolume(name));
   return [
-    ...balancerSteps("pause", runningRouters, holds.length > 0 && shardingStateOf(sets)?.balancer === "on"),
+    ...planBalancerPauseOrResume("pause", runningRouters, holds.length > 0 && shardingStateOf(sets)?.balancer === "on"),
     ...holds,
   ];
 }
@@ -264,13 +266,13 @@ function stopInOrder(members: string[], counted: Statuses): Step<"pause" | "hold
  */
 function placeholderSteps(context: PlanContext): Step<Action>[] {
   const { staying, leaving, pending, upgrades, sharding } = context;
-  const anyStaying = (holds: (status: Status, name: string) => boolean) => namesWhere(staying, holds).length > 0;
+  const anyStaying = (holds: (status: Status, name: string) => boolean) => memberNamesWhere(staying, holds).length > 0;
   const needed = stoppedDrainingMembers(context);
   // Until the config servers are running, it is unknown whether the cluster still has a given shard.
   const mayBeNeeded = (name: string, status: Status) =>
     needed.includes(name) || (sharding === undefined && status.is === "down" && status.data);
   const isInitialized = [...staying, ...leaving].some(([, status]) => hadData(status));
-  return stepsWithoutMembers({
+  return buildPlaceholderSteps({
     verify: true,
     bootstrap: !isInitialized,
     clean: anyStaying((status) => "left" in status && status.left),
@@ -295,7 +297,7 @@ const planPasswordUpdates = ({ sets, counted }: PlanContext): Step<"secure">[] =
     sets.flatMap(({ primary, statuses }) =>
       primary && runningMembers(statuses).some(isUnsecured) ? [primary[0]] : [],
     ),
-  ).map((step) => ({ ...step, ...pendingChangeNote("passwords", counted) }));
+  ).map((step) => ({ ...step, ...stepNoteForPendingChange("passwords", counted) }));
 
 /**
  * Returns whether a config server's feature compatibility version differs from its server version. Shards are ignored,
@@ -324,7 +326,7 @@ function planFeatureVersionCommit({ desired, staying, upgrades }: PlanContext): 
   return [
     {
       do: "commit",
-      on: desired.members.filter((name) => !hasVolume(name)).slice(0, 1),
+      on: desired.members.filter((name) => !memberHasDataVolume(name)).slice(0, 1),
       argument: version,
       note,
     },
@@ -336,13 +338,15 @@ function planFeatureVersionCommit({ desired, staying, upgrades }: PlanContext): 
  * whether the member has had data, was removed, or is kept stopped.
  */
 const hasStaleMarkers = ({ guests }: PlanContext): boolean =>
-  guests.some(([name, { hasHadData, left, held }]) => (hasVolume(name) && !hasHadData) || left || held !== undefined);
+  guests.some(
+    ([name, { hasHadData, left, held }]) => (memberHasDataVolume(name) && !hasHadData) || left || held !== undefined,
+  );
 
 /**
  * Returns how many members may be down at once, and the reason to show to the user. The limit is one member per shard,
  * because a replica set of three keeps its majority with one member down.
  */
-export const disruptionLimit = (members: string[]): { most: number; because: string } => ({
-  most: new Set(members.filter((name) => roleOf(name) === "shard").map(groupOf)).size,
+export const maxUnavailableMembers = (members: string[]): { most: number; because: string } => ({
+  most: new Set(members.filter((name) => roleOf(name) === "shard").map(memberGroupNameOf)).size,
   because: "only one member of each shard may be down at a time",
 });

@@ -21,29 +21,29 @@ import type { Member } from "../../planning/spec";
 import {
   configDirectory,
   hostAndPortOf,
-  identityFile,
+  certificateKeyFile,
   keyFile,
-  optionsFile,
-  renderOptionsFile,
+  serverConfigFile,
+  renderServerConfigFile,
   type MongoDbContext,
 } from "./configuration";
 import { getOrCreateSharedKey } from "./keyFile";
 import type { Action } from "./plan";
 import { roleOf } from "./roles";
 import { runCommand } from "./mongosh";
-import { writeUnit } from "./unit";
-import { serverBinaryOf, softwareOf, vendors } from "./vendor";
+import { writeSystemdUnit } from "./unit";
+import { serverBinaryOf, softwareForMember, vendors } from "./vendor";
 
 /** A function that performs one step of a plan, such as `install` or `restart`, on one member. */
 export type ActionHandler = (cluster: MongoDbContext, member: Member, step: Step<Action>) => Promise<void>;
 
-export const install: ActionHandler = async (cluster, member) => {
+export const installMongoDb: ActionHandler = async (cluster, member) => {
   const { options } = cluster.spec;
-  const { packages, ...software } = softwareOf(options, member.name);
+  const { packages, ...software } = softwareForMember(options, member.name);
   const guest = await cluster.guest(member.name);
   await excludeFromUnattendedUpgrades(guest, software.families);
   await excludeFromNeedrestart(guest, software.unit);
-  await writeUnit(cluster, guest);
+  await writeSystemdUnit(cluster, guest);
   await guest.write("/etc/mongosh.conf", "mongosh:\n  enableTelemetry: false\n");
   const offers = async (from: Guest) =>
     [(await from.probe(printCandidateVersionScript(software.server.name))).trim()].filter(Boolean);
@@ -61,14 +61,14 @@ export const install: ActionHandler = async (cluster, member) => {
  * Writes a member's key file, certificates and settings. A running server reloads the certificates immediately. The key
  * file and the settings take effect at its next start.
  */
-export const configure: ActionHandler = async (cluster, member, step) => {
+export const configureMember: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
-  const { user, unit } = softwareOf(cluster.spec.options, member.name);
+  const { user, unit } = softwareForMember(cluster.spec.options, member.name);
   const owner = `${user}:${user}`;
   // Only the `mongod` package creates the system user, so a router does not have it yet.
   await guest.run(sh`id ${user} >/dev/null 2>&1 || useradd --system --user-group --shell /usr/sbin/nologin ${user}
 mkdir -p ${configDirectory}; chown ${owner} ${configDirectory}; chmod 700 ${configDirectory}`);
-  await writeUnit(cluster, guest);
+  await writeSystemdUnit(cluster, guest);
   await guest.write(keyFile, await getOrCreateSharedKey(cluster), { mode: "600", owner });
   const certificates = { wanted: cluster.authority, step: step.argument };
   const { authority, isNewCertificate } = await writeCertificates(guest, member, certificates, {
@@ -76,11 +76,11 @@ mkdir -p ${configDirectory}; chown ${owner} ${configDirectory}; chmod 700 ${conf
     owner,
     shared: owner,
   });
-  await guest.run(sh`umask 077; cat ${configDirectory}/server.key ${configDirectory}/server.pem >${identityFile}.new
-chown ${owner} ${identityFile}.new; mv ${identityFile}.new ${identityFile}`);
-  const text = renderOptionsFile(cluster.spec, member, authority);
+  await guest.run(sh`umask 077; cat ${configDirectory}/server.key ${configDirectory}/server.pem >${certificateKeyFile}.new
+chown ${owner} ${certificateKeyFile}.new; mv ${certificateKeyFile}.new ${certificateKeyFile}`);
+  const text = renderServerConfigFile(cluster.spec, member, authority);
   await refuseInvalidOptions(guest, text);
-  await guest.write(optionsFile, text, { mode: "600", owner });
+  await guest.write(serverConfigFile, text, { mode: "600", owner });
   const needsCertificateReload =
     isNewCertificate || (await guest.probe(`${certificatesLoadedCondition(configDirectory)} || echo unread`)) !== "";
   if (needsCertificateReload && (await readUnitState(guest, unit)) === "active") {

@@ -1,8 +1,8 @@
 import { Refused } from "../../errors";
 import { hostAndPortOf, memberNameOfHost } from "./configuration";
-import { waitForPrimary, summarizeReplication, queryReplicationOfMembers } from "./healthChecks";
+import { waitForPrimary, summarizeReplicationStates, queryReplicationOfMembers } from "./healthChecks";
 import type { ActionHandler } from "./prepare";
-import { hasAllData, lastAppliedOptime, replicaSetMembersOf } from "./replication";
+import { isPrimaryOrSecondary, lastAppliedOptime, replicaSetMembersOf } from "./replication";
 import { compareOptimes } from "./sets";
 import { runCommand } from "./mongosh";
 
@@ -11,7 +11,7 @@ import { runCommand } from "./mongosh";
  * The other members regain their votes as they rejoin. If they kept their votes, two members with outdated data could
  * elect one of themselves as primary.
  */
-export const recover: ActionHandler = async (cluster, member) => {
+export const forceReplicaSetRecovery: ActionHandler = async (cluster, member) => {
   const replicationByMember = await queryReplicationOfMembers(cluster, replicaSetMembersOf(cluster, member.name));
   const self = replicationByMember.get(member.name)!;
   const voters = (self.config?.members ?? [])
@@ -19,16 +19,16 @@ export const recover: ActionHandler = async (cluster, member) => {
     .map(({ host }) => memberNameOfHost(cluster, host));
   if (voters.join() !== member.name) {
     const availableVoters = [...replicationByMember].filter(
-      ([name, replication]) => voters.includes(name) && hasAllData(replication),
+      ([name, replication]) => voters.includes(name) && isPrimaryOrSecondary(replication),
     );
     const hasPrimaryOrNewerMember = [...replicationByMember.values()].some(
       (replication) =>
         replication.state === "primary" || compareOptimes(lastAppliedOptime(replication), lastAppliedOptime(self)) > 0,
     );
-    if (!hasAllData(self) || availableVoters.length > voters.length / 2 || hasPrimaryOrNewerMember)
+    if (!isPrimaryOrSecondary(self) || availableVoters.length > voters.length / 2 || hasPrimaryOrNewerMember)
       throw new Refused(
         "cannot force a recovery, because the replica set has a majority or the chosen member lacks the newest data",
-        summarizeReplication(replicationByMember),
+        summarizeReplicationStates(replicationByMember),
         "run `pulumi refresh` and `pulumi up` again to plan from the current state",
       );
     const { term: _, ...config } = self.config!;

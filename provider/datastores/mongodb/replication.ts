@@ -1,9 +1,9 @@
 import type { Guest } from "../../guest/guest";
 import { allMemberNames } from "../../member/runContext";
 import type { MongoDbContext } from "./configuration";
-import { groupOf } from "./roles";
-import { runReadCommands, type Command, type Reply } from "./mongosh";
-import type { ServerView } from "./status";
+import { memberGroupNameOf } from "./roles";
+import { runReadCommands, type Command, type CommandReply } from "./mongosh";
+import type { ServerReportedState } from "./status";
 
 /** One member's entry in a replica set configuration. */
 export interface ReplicaSetConfigMember {
@@ -27,7 +27,7 @@ export interface Optime {
 }
 
 /** The reply to `replSetGetStatus`. A member's `name` is its `address:port`. */
-export interface ReplSetStatus extends Reply {
+export interface ReplSetStatus extends CommandReply {
   myState?: number;
   optimes?: { appliedOpTime: Optime };
   members?: { name: string; health: number; state: number; stateStr: string; optime?: Optime }[];
@@ -37,21 +37,21 @@ export interface ReplSetStatus extends Reply {
  * The reply to `replSetGetConfig`. Only a primary reports `commitmentStatus`. It is true once a majority of the members
  * has this configuration and all earlier writes.
  */
-export interface ReplSetConfigReply extends Reply {
+export interface ReplSetConfigReply extends CommandReply {
   config?: ReplicaSetConfig;
   commitmentStatus?: boolean;
 }
 
 /** The replication state that a server reports about itself. `state` is undefined if the server does not respond. */
 export interface ReplicationInfo {
-  state?: ServerView["state"];
+  state?: ServerReportedState["state"];
   status: ReplSetStatus;
   config?: ReplicaSetConfig;
   /** Set if the run has lost its SSH connection to the member. */
   isCutOff?: true;
 }
 
-export const replicaSetQueries: Command[] = [{ replSetGetStatus: 1 }, { replSetGetConfig: 1 }];
+export const replSetStatusAndConfigCommands: Command[] = [{ replSetGetStatus: 1 }, { replSetGetConfig: 1 }];
 
 /** MongoDB's numeric codes for the states of a replica set member. */
 export const memberStateCodes = { startup: 0, primary: 1, secondary: 2, initialSync: 5, removed: 10 };
@@ -72,17 +72,20 @@ function parseMemberState({ ok, codeName, myState }: ReplSetStatus): Replication
 
 /** Queries a member's replica set status and configuration. */
 export const queryReplicationInfo = async (guest: Guest): Promise<ReplicationInfo> =>
-  parseReplicationInfo(...(await runReadCommands<[ReplSetStatus, ReplSetConfigReply]>(guest, ...replicaSetQueries)));
+  parseReplicationInfo(
+    ...(await runReadCommands<[ReplSetStatus, ReplSetConfigReply]>(guest, ...replSetStatusAndConfigCommands)),
+  );
 
 /** Returns whether a member has a full copy of the data, which means that it is a primary or a secondary. */
-export const hasAllData = ({ state }: ReplicationInfo): boolean => state === "primary" || state === "secondary";
+export const isPrimaryOrSecondary = ({ state }: ReplicationInfo): boolean =>
+  state === "primary" || state === "secondary";
 
 /** Returns the host that a member considers its primary. */
 export const reportedPrimaryHost = ({ status }: ReplicationInfo): string | undefined =>
   status.members?.find(({ state }) => state === memberStateCodes.primary)?.name;
 
 /** Returns a member's last applied optime: the term, the time in seconds, and the write's ordinal in that second. */
-export function lastAppliedOptime({ status }: ReplicationInfo): ServerView["optime"] {
+export function lastAppliedOptime({ status }: ReplicationInfo): ServerReportedState["optime"] {
   const applied = status.optimes?.appliedOpTime;
   return applied && [applied.t, applied.ts.$timestamp.t, applied.ts.$timestamp.i];
 }
@@ -110,4 +113,4 @@ export function selfReportedLagSeconds(replication: ReplicationInfo): number | u
 
 /** Returns the names of all members in a member's replica set, including members that are being removed. */
 export const replicaSetMembersOf = (cluster: MongoDbContext, member: string): string[] =>
-  allMemberNames(cluster).filter((name) => groupOf(name) === groupOf(member));
+  allMemberNames(cluster).filter((name) => memberGroupNameOf(name) === memberGroupNameOf(member));

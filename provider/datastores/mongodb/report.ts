@@ -2,34 +2,34 @@ import type { Guest } from "../../guest/guest";
 import { parseUpstreamVersion, readInstalledVersion } from "../../guest/packages";
 import { sh } from "../../guest/shell";
 import { isUnitDown } from "../../guest/unit";
-import { reportIfHeldStopped } from "../../member/report";
+import { statusRowIfKeptStopped } from "../../member/report";
 import type { Member } from "../../planning/spec";
-import type { MemberReport } from "../datastore";
+import type { MemberStatusRow } from "../datastore";
 import { memberNameOfHost, type MongoDbContext } from "./configuration";
 import { queryServerState } from "./observe";
-import { hasAllData, selfReportedLagSeconds, reportedPrimaryHost, type ReplicationInfo } from "./replication";
-import { groupOf, hasVolume } from "./roles";
-import { loginScript } from "./mongoshScripts";
-import { administratorLogin, mongoshPrefix } from "./mongosh";
-import { softwareOf } from "./vendor";
+import { isPrimaryOrSecondary, selfReportedLagSeconds, reportedPrimaryHost, type ReplicationInfo } from "./replication";
+import { memberGroupNameOf, memberHasDataVolume } from "./roles";
+import { renderLoginScript } from "./mongoshScripts";
+import { administratorLogin, mongoshShellPrefix } from "./mongosh";
+import { softwareForMember } from "./vendor";
 
 /** Returns a member's row for the `status` command, based on what the member itself reports. */
-export async function reportMemberStatus(cluster: MongoDbContext, { name }: Member): Promise<MemberReport> {
+export async function reportMemberStatus(cluster: MongoDbContext, { name }: Member): Promise<MemberStatusRow> {
   const guest = await cluster.guest(name);
   const { unit, told: replication } = await queryServerState(guest);
   const version = parseUpstreamVersion(
-    await readInstalledVersion(guest, softwareOf(cluster.spec.options, name).server.name),
+    await readInstalledVersion(guest, softwareForMember(cluster.spec.options, name).server.name),
   );
-  const held = await reportIfHeldStopped(guest, { unit, server: "MongoDB", wanted: cluster.spec.state });
+  const held = await statusRowIfKeptStopped(guest, { unit, server: "MongoDB", wanted: cluster.spec.state });
   if (held) return { ...held, version };
-  if (isUnitDown(unit) && !hasVolume(name) && cluster.spec.state === "stopped")
+  if (isUnitDown(unit) && !memberHasDataVolume(name) && cluster.spec.state === "stopped")
     return { role: "stopped", state: "held", version };
   if (!replication) {
     const wrong = { what: `MongoDB on ${name} is ${unit}` };
     return { role: isUnitDown(unit) ? "down" : "starting", state: unit, version, wrong };
   }
   const problem = describeProblem(cluster, name, replication);
-  const role = hasVolume(name) ? groupOf(name) : "router";
+  const role = memberHasDataVolume(name) ? memberGroupNameOf(name) : "router";
   return {
     role,
     state: replication.state ?? "silent",
@@ -39,7 +39,7 @@ export async function reportMemberStatus(cluster: MongoDbContext, { name }: Memb
   };
 }
 
-function lagReport(replication: ReplicationInfo): MemberReport["lag"] {
+function lagReport(replication: ReplicationInfo): MemberStatusRow["lag"] {
   const seconds = selfReportedLagSeconds(replication);
   return seconds === undefined ? undefined : { words: `${seconds} s`, measures: { seconds } };
 }
@@ -48,7 +48,7 @@ function lagReport(replication: ReplicationInfo): MemberReport["lag"] {
 function describeProblem(cluster: MongoDbContext, name: string, replication: ReplicationInfo): string | undefined {
   if (replication.state === undefined) return `MongoDB on ${name} is not responding: ${replication.status.errmsg}`;
   if (replication.state === "routes") return undefined;
-  if (!hasAllData(replication)) return `${name} cannot serve data, because its state is ${replication.state}`;
+  if (!isPrimaryOrSecondary(replication)) return `${name} cannot serve data, because its state is ${replication.state}`;
   if (reportedPrimaryHost(replication) === undefined) return `${name} sees no primary in its replica set`;
   const away = replication.status
     .members!.filter(({ health }) => health === 0)
@@ -57,7 +57,7 @@ function describeProblem(cluster: MongoDbContext, name: string, replication: Rep
 }
 
 /** Evaluates an expression in mongosh on a member, logged in as the administrator, and returns the output. */
-export function runClientCommand({ passwords }: MongoDbContext, guest: Guest, args: string[]): Promise<string> {
+export function evalInMongosh({ passwords }: MongoDbContext, guest: Guest, args: string[]): Promise<string> {
   const shell = sh`mongosh --quiet --norc --nodb --eval 'load("/dev/stdin")' --eval ${args.join(" ")}`;
-  return guest.run(`${mongoshPrefix} ${shell}`, loginScript(guest.name, administratorLogin(passwords[0])));
+  return guest.run(`${mongoshShellPrefix} ${shell}`, renderLoginScript(guest.name, administratorLogin(passwords[0])));
 }

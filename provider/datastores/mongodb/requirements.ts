@@ -3,7 +3,7 @@ import type { Options } from "./options";
 import { roleOf, type Role } from "./roles";
 
 /** The port on which each role listens. These are MongoDB's defaults. */
-export const ports: Record<Role, number> = { config: 27019, shard: 27018, router: 27017 };
+export const portsByRole: Record<Role, number> = { config: 27019, shard: 27018, router: 27017 };
 
 /** Returns a member's requirements for its host. A router stores no data, so it needs less memory. */
 export function hostRequirements({ vendor }: Pick<Options, "vendor">, member: string): MachineRequirements {
@@ -18,7 +18,10 @@ export function hostRequirements({ vendor }: Pick<Options, "vendor">, member: st
     processes: [program],
     packages: [packageName],
     rivals: vendor === "percona" ? ["mongodb-org*"] : ["percona-server-mongodb*"],
-    ports: role === "router" ? { clients: [ports.router], members: [] } : { clients: [], members: [ports[role]] },
+    ports:
+      role === "router"
+        ? { clients: [portsByRole.router], members: [] }
+        : { clients: [], members: [portsByRole[role]] },
     // An idle mongod 8.0 uses 190 MiB and a router 94 MiB. The storage engine's cache takes at least 256 MiB.
     memory:
       role === "router" ? { mib: 256, by: "a router" } : { mib: 768, by: "a cache of 256 MiB and MongoDB itself" },

@@ -1,13 +1,13 @@
 import { readUnitState } from "../../guest/unit";
-import { fetchUpgrade } from "../../member/upgrade";
+import { downloadPendingUpgrade } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
 import type { MongoDbContext } from "./configuration";
 import { waitForHealthyReplicaSet } from "./healthChecks";
-import { configure, type ActionHandler } from "./prepare";
-import { hasVolume } from "./roles";
+import { configureMember, type ActionHandler } from "./prepare";
+import { memberHasDataVolume } from "./roles";
 import { pingWithoutLogin } from "./mongosh";
-import { start, stopServer } from "./start";
-import { softwareOf } from "./vendor";
+import { startMemberWithExistingData, stopServer } from "./start";
+import { softwareForMember } from "./vendor";
 import { stepDown } from "./votes";
 
 /**
@@ -15,7 +15,7 @@ import { stepDown } from "./votes";
  * the primary, it also steps down before it stops.
  */
 async function stopSafely(cluster: MongoDbContext, member: Member): Promise<void> {
-  if (hasVolume(member.name)) {
+  if (memberHasDataVolume(member.name)) {
     await waitForHealthyReplicaSet(cluster, member.name);
     await stepDown(cluster, member);
   }
@@ -23,14 +23,14 @@ async function stopSafely(cluster: MongoDbContext, member: Member): Promise<void
 }
 
 /** Restarts a member to apply its new settings, its new flavor or a package upgrade. */
-export const restart: ActionHandler = async (cluster, member, step) => {
+export const restartMember: ActionHandler = async (cluster, member, step) => {
   if (step.argument === "silent") return restartIfSilent(cluster, member, step);
-  const upgrade = await fetchUpgrade(cluster, member, softwareOf(cluster.spec.options, member.name));
+  const upgrade = await downloadPendingUpgrade(cluster, member, softwareForMember(cluster.spec.options, member.name));
   await stopSafely(cluster, member);
   const failure = await upgrade();
   if (step.do === "resize") await cluster.resize!(member);
-  await start(cluster, member, step);
-  if (hasVolume(member.name)) await waitForHealthyReplicaSet(cluster, member.name);
+  await startMemberWithExistingData(cluster, member, step);
+  if (memberHasDataVolume(member.name)) await waitForHealthyReplicaSet(cluster, member.name);
   if (failure) throw failure;
 };
 
@@ -40,19 +40,20 @@ export const restart: ActionHandler = async (cluster, member, step) => {
  */
 const restartIfSilent: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
-  const isRunning = (await readUnitState(guest, softwareOf(cluster.spec.options, member.name).unit)) === "active";
+  const isRunning =
+    (await readUnitState(guest, softwareForMember(cluster.spec.options, member.name).unit)) === "active";
   if (isRunning && (await pingWithoutLogin(guest)).ok === 1) return;
   await stopServer(guest);
-  await configure(cluster, member, step);
-  await start(cluster, member, step);
+  await configureMember(cluster, member, step);
+  await startMemberWithExistingData(cluster, member, step);
 };
 
 /** Changes the flavor of a member's Nova server. A running member is stopped safely first, and restarted after. */
-export const resize: ActionHandler = async (cluster, member, step) =>
-  step.argument === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
+export const resizeMemberServer: ActionHandler = async (cluster, member, step) =>
+  step.argument === "idle" ? cluster.resize!(member) : restartMember(cluster, member, step);
 
 /** Stops a member and rebuilds its server's root disk from the desired image. */
-export const rebuild: ActionHandler = async (cluster, member, step) => {
+export const rebuildMemberServer: ActionHandler = async (cluster, member, step) => {
   if (step.argument !== "idle") await stopSafely(cluster, member);
   await cluster.rebuild!(member);
 };

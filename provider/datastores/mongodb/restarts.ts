@@ -1,7 +1,7 @@
-import { planRestartRounds, type PlanContext } from "../../member/planContext";
-import { namesWhere } from "../../member/status";
-import { inBatches, parallelSteps, type Step } from "../../planning/step";
-import { hasVolume } from "./roles";
+import { planRestartStepsPerMember, type PlanContext } from "../../member/planContext";
+import { memberNamesWhere } from "../../member/status";
+import { batchRollingUpdateSteps, parallelSteps, type Step } from "../../planning/step";
+import { memberHasDataVolume } from "./roles";
 import type { ReplicaSet } from "./sets";
 import type { ShardingState, Status } from "./status";
 
@@ -14,15 +14,17 @@ interface RestartContext extends Pick<PlanContext<Status>, "desired" | "staying"
 }
 
 /** Returns a step that pauses or resumes the balancer through the first router, or no step if `isNeeded` is false. */
-export const balancerSteps = <Action extends "pause" | "resume">(
+export const planBalancerPauseOrResume = <Action extends "pause" | "resume">(
   action: Action,
   members: string[],
   isNeeded: boolean,
 ): Step<Action>[] =>
-  parallelSteps(action, isNeeded ? members.filter((name) => !hasVolume(name)).slice(0, 1) : []).map((step) => ({
-    ...step,
-    note: "the balancer",
-  }));
+  parallelSteps(action, isNeeded ? members.filter((name) => !memberHasDataVolume(name)).slice(0, 1) : []).map(
+    (step) => ({
+      ...step,
+      note: "the balancer",
+    }),
+  );
 
 /**
  * Plans a rolling restart of the members that need a restart, a resize or a rebuild. The config servers go first, then
@@ -30,7 +32,7 @@ export const balancerSteps = <Action extends "pause" | "resume">(
  */
 export function planRollingRestart(cluster: RestartContext, maxParallelShards: number): Step<RestartAction>[] {
   const { desired, staying, pending, sets, sharding } = cluster;
-  const waiting = namesWhere(
+  const waiting = memberNamesWhere(
     staying,
     (status, name) => status.is === "up" && (!status.current || name in pending.resize || name in pending.rebuild),
   );
@@ -39,18 +41,20 @@ export function planRollingRestart(cluster: RestartContext, maxParallelShards: n
       .filter(({ isShard }) => isShard === forShards)
       .map((set) => restartRounds(set, waiting, cluster))
       .filter((rounds) => rounds.length > 0);
-  const routers = waiting.filter((name) => !hasVolume(name));
+  const routers = waiting.filter((name) => !memberHasDataVolume(name));
   const steps = [
-    ...inBatches(queuesOf(false), 1, []),
-    ...inBatches(queuesOf(true), Math.min(desired.maxUnavailable ?? 1, maxParallelShards), []),
-    ...planRestartRounds(routers, cluster, startSteps).flatMap((round) => round.filter((step) => step.do !== "mount")),
+    ...batchRollingUpdateSteps(queuesOf(false), 1, []),
+    ...batchRollingUpdateSteps(queuesOf(true), Math.min(desired.maxUnavailable ?? 1, maxParallelShards), []),
+    ...planRestartStepsPerMember(routers, cluster, startSteps).flatMap((round) =>
+      round.filter((step) => step.do !== "mount"),
+    ),
   ];
   const balancer = sharding?.balancer ?? "on";
   const isPaused = steps.length > 0 && balancer === "on";
   return [
-    ...balancerSteps("pause", desired.members, isPaused),
+    ...planBalancerPauseOrResume("pause", desired.members, isPaused),
     ...steps,
-    ...balancerSteps("resume", desired.members, isPaused || balancer === "paused"),
+    ...planBalancerPauseOrResume("resume", desired.members, isPaused || balancer === "paused"),
   ];
 }
 
@@ -66,7 +70,7 @@ function restartRounds(
   const restartOrder = staying
     .filter((name) => waiting.includes(name))
     .sort((a, b) => Number(isPrimary(a)) - Number(isPrimary(b)));
-  return planRestartRounds(restartOrder, cluster, startSteps).map((round) =>
+  return planRestartStepsPerMember(restartOrder, cluster, startSteps).map((round) =>
     round.map((step) =>
       step.do === "restart" && staying.length > 1 && step.on.some(isPrimary)
         ? { ...step, note: "steps down as primary first" }

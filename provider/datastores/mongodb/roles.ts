@@ -6,12 +6,12 @@ export type Role = "config" | "shard" | "router";
  * the final number, so `orders-config-1` gives `orders-config`, and `orders-2-1` gives `orders-2` (shard 2). For config
  * servers and shards, the group name is also the replica set name.
  */
-export const groupOf = (member: string): string => member.replace(/-\d+$/, "");
+export const memberGroupNameOf = (member: string): string => member.replace(/-\d+$/, "");
 
 const suffixRoles: Role[] = ["config", "router"];
 
 export const roleOf = (member: string): Role =>
-  suffixRoles.find((role) => groupOf(member).endsWith(`-${role}`)) ?? "shard";
+  suffixRoles.find((role) => memberGroupNameOf(member).endsWith(`-${role}`)) ?? "shard";
 
 /** Returns whether a member has a data volume. Routers store no data, so they have none. */
-export const hasVolume = (member: string): boolean => roleOf(member) !== "router";
+export const memberHasDataVolume = (member: string): boolean => roleOf(member) !== "router";

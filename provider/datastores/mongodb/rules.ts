@@ -1,16 +1,23 @@
 import { Refused } from "../../errors";
 import type { PlanContext } from "../../member/planContext";
 import {
-  checkAllMembersObserved,
+  checkAllMemberStatesKnown,
   checkNoDataMissing,
-  checkNoForeignVolume,
-  checkOthersAreServing,
+  checkNoUnrecognizedVolume,
+  checkOtherMembersAreServing,
 } from "../../member/rules";
-import { namesOf, namesWhere, summarizeMembers } from "../../member/status";
+import { namesFromStatuses, memberNamesWhere, summarizeMembers } from "../../member/status";
 import type { Membership as BaseMembership } from "../../member/membership";
-import { hasLostMajority, votesWithoutPrimary, recoveryAdvice } from "./decision";
-import { configuredMembersOf, isRemovedShard, syncedVotersOf, type ReplicaSet } from "./sets";
-import { describeMembers, isServing, runningMembers, type ShardingState, type Status, type Statuses } from "./status";
+import { hasLostMajority, tallyVotersIfNoPrimary, adviceForLostMajority } from "./decision";
+import { membersInReplicaSetConfig, isRemovedShard, syncedVotersOf, type ReplicaSet } from "./sets";
+import {
+  describeMemberStatuses,
+  isServingClients,
+  runningMembers,
+  type ShardingState,
+  type Status,
+  type Statuses,
+} from "./status";
 
 interface Membership extends BaseMembership<Status> {
   /** The members whose servers are about to be replaced. */
@@ -21,14 +28,14 @@ interface Membership extends BaseMembership<Status> {
  * Runs the safety checks that must pass before any member is changed, such as that no member has a foreign volume.
  * Returns the error of the first check that fails, or undefined.
  */
-export function checkSafety(membership: Membership): Refused | undefined {
+export function checkSafetyRules(membership: Membership): Refused | undefined {
   const { counted, staying, replaced } = membership;
-  const notServing = namesWhere(staying, (status, name) => !replaced.includes(name) && !isServing(status));
+  const notServing = memberNamesWhere(staying, (status, name) => !replaced.includes(name) && !isServingClients(status));
   return (
-    checkAllMembersObserved(membership, describeMembers) ??
-    checkNoForeignVolume(counted, describeMembers) ??
-    checkNoDataMissing(membership, describeMembers, namesWhere(counted, isServing)) ??
-    (replaced.length > 0 ? checkOthersAreServing(notServing, describeMembers(counted)) : undefined)
+    checkAllMemberStatesKnown(membership, describeMemberStatuses) ??
+    checkNoUnrecognizedVolume(counted, describeMemberStatuses) ??
+    checkNoDataMissing(membership, describeMemberStatuses, memberNamesWhere(counted, isServingClients)) ??
+    (replaced.length > 0 ? checkOtherMembersAreServing(notServing, describeMemberStatuses(counted)) : undefined)
   );
 }
 
@@ -40,7 +47,7 @@ interface RunningCluster extends Pick<PlanContext<Status>, "counted" | "forgotte
 }
 
 /** Checks that a running cluster is safe to change. Returns the error for the most urgent problem, or undefined. */
-export function checkRunningCluster(cluster: RunningCluster): Refused | undefined {
+export function checkRunningClusterCanChange(cluster: RunningCluster): Refused | undefined {
   const { sets, sharding } = cluster;
   // A shard that has been removed from the cluster does not need a majority.
   const needed = sets.filter((set) => !isRemovedShard(set, sharding));
@@ -67,19 +74,19 @@ export function checkRunningCluster(cluster: RunningCluster): Refused | undefine
  * different replica set IDs.
  */
 function checkSingleReplicaSet(set: ReplicaSet, { counted, forgotten }: RunningCluster): Refused | undefined {
-  const known = [...namesOf(counted), ...forgotten];
-  const unmanagedHosts = configuredMembersOf(set).filter((name) => !known.includes(name));
+  const known = [...namesFromStatuses(counted), ...forgotten];
+  const unmanagedHosts = membersInReplicaSetConfig(set).filter((name) => !known.includes(name));
   const ids = new Set(runningMembers(set.statuses).flatMap(([, view]) => view.set ?? []));
   if (ids.size > 1)
     return new Refused(
       "cannot change a replica set whose members have different replica set IDs",
-      `${describeMembers(set.statuses)}; the IDs are ${[...ids].join(" and ")}`,
+      `${describeMemberStatuses(set.statuses)}; the IDs are ${[...ids].join(" and ")}`,
       "decide which members have the correct data. On the others, stop MongoDB and move the data aside",
     );
   if (unmanagedHosts.length === 0) return undefined;
   return new Refused(
     "cannot change a replica set that contains unmanaged hosts",
-    describeMembers(set.statuses),
+    describeMemberStatuses(set.statuses),
     `an interrupted run may have added ${unmanagedHosts.join(", ")}. If so, restore that run's arguments and let \`pulumi up\` finish before you change them again. Otherwise, remove each unmanaged host with \`rs.remove\` on ${set.primary![0]}`,
   );
 }
@@ -90,18 +97,18 @@ function checkSingleReplicaSet(set: ReplicaSet, { counted, forgotten }: RunningC
  */
 function checkHasPrimary(set: ReplicaSet): Refused | undefined {
   const { name, statuses } = set;
-  const votes = votesWithoutPrimary(set);
+  const votes = tallyVotersIfNoPrimary(set);
   if (!votes) return undefined;
   if (!hasLostMajority(set))
     return new Refused(
       "cannot change a replica set that has no primary",
-      describeMembers(statuses),
+      describeMemberStatuses(statuses),
       `wait a few seconds for the election, then run \`pulumi up\` again. If ${name} still has no primary, check that its members can reach each other`,
     );
   return new Refused(
     "cannot automatically recover a replica set that has lost its majority",
-    `${votes.available.length} of ${votes.voters.length} voters of ${name} are available; ${describeMembers(statuses)}`,
-    recoveryAdvice(set),
+    `${votes.available.length} of ${votes.voters.length} voters of ${name} are available; ${describeMemberStatuses(statuses)}`,
+    adviceForLostMajority(set),
   );
 }
 
@@ -122,9 +129,9 @@ function checkNeverHadData(
   return new Refused(
     "cannot initiate an empty replica set in place of one that had data",
     isShard
-      ? `the cluster has shard ${name}; ${describeMembers(statuses)}`
-      : `these shards have data: ${others.map((set) => set.name).join(", ")}; ${describeMembers(statuses)}`,
-    `attach the volumes that hold the data of ${namesOf(statuses).join(", ")}. If those volumes are lost, restore a backup into a new cluster`,
+      ? `the cluster has shard ${name}; ${describeMemberStatuses(statuses)}`
+      : `these shards have data: ${others.map((set) => set.name).join(", ")}; ${describeMemberStatuses(statuses)}`,
+    `attach the volumes that hold the data of ${namesFromStatuses(statuses).join(", ")}. If those volumes are lost, restore a backup into a new cluster`,
   );
 }
 
@@ -134,7 +141,7 @@ function checkNeverHadData(
  */
 function checkForgottenAreUnreachable(set: ReplicaSet, { forgotten }: RunningCluster): Refused | undefined {
   const away = set.primary?.[1].away ?? [];
-  const alive = configuredMembersOf(set).filter((name) => forgotten.includes(name) && !away.includes(name));
+  const alive = membersInReplicaSetConfig(set).filter((name) => forgotten.includes(name) && !away.includes(name));
   if (alive.length === 0) return undefined;
   return new Refused(
     "cannot treat a member listed in `forget` as permanently lost, because its replica set can still reach it",
@@ -186,7 +193,7 @@ function checkNoMemberChangeDuringUpgrade({ counted, sets, upgrades }: RunningCl
   const versions = new Set(runningMembers(counted).flatMap(([, { version }]) => version ?? []));
   // A member that lost its data is still in the configuration, so its resync is not a membership change.
   const addedOrRemoved = sets.flatMap((set) => {
-    const known = configuredMembersOf(set);
+    const known = membersInReplicaSetConfig(set);
     return [...set.staying, ...known].filter((name) => !set.staying.includes(name) || !known.includes(name));
   });
   if (addedOrRemoved.length === 0 || (Object.keys(upgrades).length === 0 && versions.size < 2)) return undefined;

@@ -1,6 +1,6 @@
-import { namesOf, namesWhere } from "../../member/status";
-import { groupOf, hasVolume, roleOf } from "./roles";
-import { isServing, runningMembers, type ShardingState, type Statuses, type RunningStatus } from "./status";
+import { namesFromStatuses, memberNamesWhere } from "../../member/status";
+import { memberGroupNameOf, memberHasDataVolume, roleOf } from "./roles";
+import { isServingClients, runningMembers, type ShardingState, type Statuses, type RunningStatus } from "./status";
 
 /** A replica set: the config servers, or a shard. */
 export interface ReplicaSet {
@@ -17,18 +17,18 @@ export interface ReplicaSet {
 
 /** Groups members into replica sets: the config servers first, then the shards in numeric order. */
 export function groupIntoReplicaSets(desiredMembers: string[], statuses: Statuses): ReplicaSet[] {
-  const members = statuses.filter(([name]) => hasVolume(name));
+  const members = statuses.filter(([name]) => memberHasDataVolume(name));
   const isShard = (name: string) => roleOf(`${name}-1`) === "shard";
-  const names = [...new Set(namesOf(members).map(groupOf))].sort(
+  const names = [...new Set(namesFromStatuses(members).map(memberGroupNameOf))].sort(
     (a, b) => Number(isShard(a)) - Number(isShard(b)) || a.localeCompare(b, "en", { numeric: true }),
   );
   return names.map((name) => {
-    const setMembers = members.filter(([member]) => groupOf(member) === name);
+    const setMembers = members.filter(([member]) => memberGroupNameOf(member) === name);
     return {
       name,
       isShard: isShard(name),
       statuses: setMembers,
-      staying: namesOf(setMembers).filter((member) => desiredMembers.includes(member)),
+      staying: namesFromStatuses(setMembers).filter((member) => desiredMembers.includes(member)),
       primary: memberWithNewestData(runningMembers(setMembers).filter(([, { state }]) => state === "primary")),
     };
   });
@@ -51,13 +51,13 @@ export function compareOptimes(a: number[] = [0, 0, 0], b: number[] = [0, 0, 0])
 
 /** Returns the members of a replica set that have a vote and a full copy of the data. */
 export const syncedVotersOf = ({ primary, statuses }: ReplicaSet): string[] =>
-  namesWhere(
+  memberNamesWhere(
     statuses,
-    (status, name) => isServing(status) && primary !== undefined && primary[1].voters.includes(name),
+    (status, name) => isServingClients(status) && primary !== undefined && primary[1].voters.includes(name),
   );
 
 /** Returns all members in the primary's replica set configuration, voting or not. */
-export const configuredMembersOf = ({ primary }: ReplicaSet): string[] =>
+export const membersInReplicaSetConfig = ({ primary }: ReplicaSet): string[] =>
   primary ? [...primary[1].voters, ...primary[1].others] : [];
 
 /** Returns the shards and balancer state that the config servers report, or undefined if they have no primary. */

@@ -1,32 +1,32 @@
 import { TimedOut } from "../../errors";
-import { eventually } from "../../eventually";
-import { allowStartScript } from "../../guest/guard";
+import { waitUntil } from "../../waiting";
+import { allowUnverifiedStartScript } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
 import { sh, enableUnitScript } from "../../guest/shell";
 import { measureVolumeIo } from "../../guest/traffic";
 import { readUnitState } from "../../guest/unit";
-import { markStopped, observeDataVolume, writeMarker } from "../../guest/volume";
-import { oncePerStep } from "../../member/runContext";
+import { markMemberStopped, observeDataVolume, writeVolumeMarker } from "../../guest/volume";
+import { oncePerStepHandler } from "../../member/runContext";
 import { refuseIfVersionDiffersFromCluster } from "../../member/versions";
 import type { Member } from "../../planning/spec";
-import { dataPath, routerHoldFile, type MongoDbContext } from "./configuration";
+import { dataDirectoryPath, keepRouterStoppedFile, type MongoDbContext } from "./configuration";
 import {
-  gateTimeoutSeconds,
+  healthCheckTimeoutSeconds,
   throwIfServerExited,
-  stallTimeoutSeconds,
+  noProgressTimeoutSeconds,
   queryReplicationOfMembers,
   describeReplicationState,
 } from "./healthChecks";
 import type { ActionHandler } from "./prepare";
 import {
-  hasAllData,
+  isPrimaryOrSecondary,
   lastAppliedOptime,
   reportedPrimaryHost,
   memberStateCodes,
   queryReplicationInfo,
 } from "./replication";
-import { groupOf, hasVolume } from "./roles";
-import { softwareOf, systemdUnitOf } from "./vendor";
+import { memberGroupNameOf, memberHasDataVolume } from "./roles";
+import { softwareForMember, systemdUnitOf } from "./vendor";
 
 /** The time that a replica set gets to elect a primary when a majority of its voters is running. */
 export const electionTimeoutSeconds = 60;
@@ -34,20 +34,22 @@ export const electionTimeoutSeconds = 60;
 /** Starts a member's server, enables it at boot, and waits until it listens. */
 export async function startServer(cluster: MongoDbContext, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
-  const { server, user, unit } = softwareOf(cluster.spec.options, member.name);
+  const { server, user, unit } = softwareForMember(cluster.spec.options, member.name);
   await refuseIfVersionDiffersFromCluster(cluster, member, server);
-  const createDataDirectory = sh`[ -d ${dataPath} ] || install -d -o ${user} -g ${user} -m 750 ${dataPath}`;
+  const createDataDirectory = sh`[ -d ${dataDirectoryPath} ] || install -d -o ${user} -g ${user} -m 750 ${dataDirectoryPath}`;
   await guest.run(
     [
-      hasVolume(member.name) ? `${allowStartScript}\n${createDataDirectory}` : sh`rm -f ${routerHoldFile}`,
+      memberHasDataVolume(member.name)
+        ? `${allowUnverifiedStartScript}\n${createDataDirectory}`
+        : sh`rm -f ${keepRouterStoppedFile}`,
       enableUnitScript(unit),
       sh`systemctl reset-failed ${unit} 2>/dev/null || true`,
       sh`systemctl start --no-block ${unit}`,
     ].join("\n"),
   );
-  const seconds = hasVolume(member.name) ? stallTimeoutSeconds : gateTimeoutSeconds;
+  const seconds = memberHasDataVolume(member.name) ? noProgressTimeoutSeconds : healthCheckTimeoutSeconds;
   const waitOptions = { seconds, every: 1000, log: guest.log, progress: () => measureVolumeIo(guest) };
-  await eventually(`MongoDB on ${guest.name} to start`, waitOptions, async () => {
+  await waitUntil(`MongoDB on ${guest.name} to start`, waitOptions, async () => {
     await throwIfServerExited(guest);
     return (
       (await readUnitState(guest, unit)) === "active" || "it is replaying its journal or waiting for the config servers"
@@ -59,13 +61,13 @@ export async function startServer(cluster: MongoDbContext, member: Member): Prom
  * Starts a member with its existing data, and waits for it to find a primary. A timeout of that wait is not an error,
  * because the next round of planning deals with a replica set that has no primary.
  */
-export const start: ActionHandler = async (cluster, member) => {
-  if (!hasVolume(member.name)) return startServer(cluster, member);
+export const startMemberWithExistingData: ActionHandler = async (cluster, member) => {
+  if (!memberHasDataVolume(member.name)) return startServer(cluster, member);
   const guest = await cluster.guest(member.name);
   const [{ hasHadData }] = await observeDataVolume(guest, cluster.spec.owner, member, ":");
-  await writeMarker(guest, cluster.spec.owner, member, { hasHadData, left: false });
+  await writeVolumeMarker(guest, cluster.spec.owner, member, { hasHadData, left: false });
   await startServer(cluster, member);
-  await eventually(
+  await waitUntil(
     `${guest.name} to find its primary`,
     { seconds: electionTimeoutSeconds, log: guest.log },
     async () => {
@@ -76,7 +78,7 @@ export const start: ActionHandler = async (cluster, member) => {
         replication.status.myState === memberStateCodes.initialSync;
       return (
         needsNoPrimary ||
-        (hasAllData(replication) && reportedPrimaryHost(replication) !== undefined) ||
+        (isPrimaryOrSecondary(replication) && reportedPrimaryHost(replication) !== undefined) ||
         describeReplicationState(guest.name, replication)
       );
     },
@@ -92,14 +94,18 @@ export const stopServer = (guest: Guest): Promise<string> => guest.run(sh`system
  * Stops MongoDB on the step's members and keeps it stopped. A flag is written on each member before the stop, so that a
  * reboot cannot start MongoDB again.
  */
-export const stopAndHold: ActionHandler = oncePerStep(async (cluster, members) => {
-  const sets = new Set(members.filter(({ name }) => hasVolume(name)).map(({ name }) => groupOf(name)));
-  const namesIn = (set: string) => members.map(({ name }) => name).filter((name) => groupOf(name) === set);
+export const stopMembersAndKeepStopped: ActionHandler = oncePerStepHandler(async (cluster, members) => {
+  const sets = new Set(
+    members.filter(({ name }) => memberHasDataVolume(name)).map(({ name }) => memberGroupNameOf(name)),
+  );
+  const namesIn = (set: string) => members.map(({ name }) => name).filter((name) => memberGroupNameOf(name) === set);
   await Promise.all([...sets].map((set) => waitForSecondaries(cluster, namesIn(set))));
   await Promise.all(
     members.map(async (member) => {
       const guest = await cluster.guest(member.name);
-      await (hasVolume(member.name) ? markStopped(guest, cluster.spec.owner, member) : guest.write(routerHoldFile, ""));
+      await (memberHasDataVolume(member.name)
+        ? markMemberStopped(guest, cluster.spec.owner, member)
+        : guest.write(keepRouterStoppedFile, ""));
       await stopServer(guest);
     }),
   );
@@ -116,11 +122,15 @@ async function waitForSecondaries(cluster: MongoDbContext, set: string[]): Promi
   if (!primary) return;
   const [, second, write] = lastAppliedOptime(primary)!;
   const { log } = await cluster.guest(set[0]!);
-  await eventually(`${set.join(", ")} to have the same writes`, { seconds: gateTimeoutSeconds, log }, async () => {
-    const behind = [...(await queryReplicationOfMembers(cluster, set))].filter(([, replication]) => {
-      const [, memberSecond = 0, memberWrite = 0] = lastAppliedOptime(replication) ?? [];
-      return replication.state === "secondary" && (memberSecond - second || memberWrite - write) < 0;
-    });
-    return behind.length === 0 || `writes are still missing on ${behind.map(([name]) => name).join(", ")}`;
-  });
+  await waitUntil(
+    `${set.join(", ")} to have the same writes`,
+    { seconds: healthCheckTimeoutSeconds, log },
+    async () => {
+      const behind = [...(await queryReplicationOfMembers(cluster, set))].filter(([, replication]) => {
+        const [, memberSecond = 0, memberWrite = 0] = lastAppliedOptime(replication) ?? [];
+        return replication.state === "secondary" && (memberSecond - second || memberWrite - write) < 0;
+      });
+      return behind.length === 0 || `writes are still missing on ${behind.map(([name]) => name).join(", ")}`;
+    },
+  );
 }

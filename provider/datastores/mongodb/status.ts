@@ -1,6 +1,6 @@
 import {
-  describeMarker,
-  describeUncertainState,
+  describeVolumeMarker,
+  describeNeitherUpNorDown,
   summarizeMembers,
   type CommonHostStatus as PreparedMember,
   type DatastoreStatus,
@@ -25,7 +25,7 @@ export interface ShardingState {
  * What a running MongoDB server reports about itself and its replica set. Members of this cluster are listed by name,
  * and any other hosts by address.
  */
-export interface ServerView {
+export interface ServerReportedState {
   /**
    * The server's replication state. Besides `primary` and `secondary`, it can be:
    *
@@ -60,7 +60,7 @@ export interface ServerView {
 }
 
 /** The observed status of a member. A router has no volume, so it never reports data. */
-export type Status = DatastoreStatus<HostStatus, ServerView>;
+export type Status = DatastoreStatus<HostStatus, ServerReportedState>;
 
 export type RunningStatus = Extract<Status, { is: "up" }>;
 export type Statuses = StatusesOf<Status>;
@@ -69,7 +69,7 @@ export const runningMembers = (statuses: Statuses): [name: string, view: Running
   statuses.filter((each): each is [string, RunningStatus] => each[1].is === "up");
 
 /** Returns whether a member is serving clients, as a primary, a secondary or a router. */
-export const isServing = (status: Status): boolean =>
+export const isServingClients = (status: Status): boolean =>
   status.is === "up" && ["primary", "secondary", "routes"].includes(status.state);
 
 /**
@@ -80,16 +80,16 @@ export const isStartingOrStartable = (status: Status): boolean =>
   (status.is === "starting" || (status.is === "down" && status.data)) && !status.left;
 
 /** Summarizes the members' statuses for a message. */
-export const describeMembers = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);
+export const describeMemberStatuses = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);
 
 function describeMember(status: Status): string {
   if (status.is === "up") return describeView(status);
-  if (status.is !== "down") return describeUncertainState(status);
+  if (status.is !== "down") return describeNeitherUpNorDown(status);
   const lost = status.hasHadData && !status.data ? " (data lost)" : "";
-  return `down ${status.data ? "with" : "without"} data${lost}${describeMarker(status)}`;
+  return `down ${status.data ? "with" : "without"} data${lost}${describeVolumeMarker(status)}`;
 }
 
-const stateDescriptions: Record<ServerView["state"], string> = {
+const stateDescriptions: Record<ServerReportedState["state"], string> = {
   primary: "primary",
   secondary: "secondary",
   syncing: "still syncing",
@@ -98,7 +98,7 @@ const stateDescriptions: Record<ServerView["state"], string> = {
   routes: "running",
 };
 
-function describeView({ state, optime, voters, others }: ServerView): string {
+function describeView({ state, optime, voters, others }: ServerReportedState): string {
   const last = optime ? ` with data up to ${describeOptime(optime)}` : "";
   const votes = voters.length > 0 ? `, in a set of ${[...voters, ...others].join(", ")}` : "";
   return `${stateDescriptions[state]}${last}${votes}`;

@@ -1,11 +1,17 @@
 import { dirname } from "node:path/posix";
-import { startGuardPath, installStartGuard } from "../../guest/guard";
+import { startGuardScriptPath, installStartGuard } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { dataDirectory, routerHoldFile, optionsFile, runningOptionsFile, type MongoDbContext } from "./configuration";
-import { ports } from "./requirements";
-import { hasVolume, roleOf } from "./roles";
-import { serverBinaryOf, softwareOf } from "./vendor";
+import {
+  dataDirectoryName,
+  keepRouterStoppedFile,
+  serverConfigFile,
+  runningConfigCopyFile,
+  type MongoDbContext,
+} from "./configuration";
+import { portsByRole } from "./requirements";
+import { memberHasDataVolume, roleOf } from "./roles";
+import { serverBinaryOf, softwareForMember } from "./vendor";
 
 /**
  * Renders the systemd unit for a member's mongod or mongos. The packaged units are not enough: there is none for
@@ -28,19 +34,19 @@ LimitNOFILE=64000
 LimitNPROC=64000
 LimitMEMLOCK=infinity
 TasksMax=infinity
-ExecStart=/usr/bin/${serverBinaryOf(member)} --config ${optionsFile}
-ExecStartPost=/bin/bash -c 'while kill -0 $MAINPID 2>/dev/null; do (exec 3<>/dev/tcp/127.0.0.1/${ports[roleOf(member)]}) 2>/dev/null && exit; sleep 0.5; done; exit 1'
+ExecStart=/usr/bin/${serverBinaryOf(member)} --config ${serverConfigFile}
+ExecStartPost=/bin/bash -c 'while kill -0 $MAINPID 2>/dev/null; do (exec 3<>/dev/tcp/127.0.0.1/${portsByRole[roleOf(member)]}) 2>/dev/null && exit; sleep 0.5; done; exit 1'
 ${extraSettings.join("\n")}
 
 [Install]
 WantedBy=multi-user.target
 `;
 
-const copyOptionsCommand = `/bin/sh -c "mkdir -p /run/datastores; cp ${optionsFile} ${runningOptionsFile}"`;
+const copyOptionsCommand = `/bin/sh -c "mkdir -p /run/datastores; cp ${serverConfigFile} ${runningConfigCopyFile}"`;
 
 /** Extra systemd settings for a router. A router stores no data, so systemd can safely restart it after a failure. */
 const routerUnitSettings = [
-  `ExecCondition=+${startGuardPath}`,
+  `ExecCondition=+${startGuardScriptPath}`,
   `ExecStartPre=+${copyOptionsCommand}`,
   "Restart=on-failure",
   "RestartSec=5",
@@ -49,28 +55,31 @@ const routerUnitSettings = [
 
 const routerGuardScript = `#!/bin/sh
 refuse() { echo "not started: $1"; exit 1; }
-[ -e ${optionsFile} ] || refuse "not configured yet"
-[ ! -e ${routerHoldFile} ] || refuse "its cluster was stopped: the pulumi up that starts it again does"
+[ -e ${serverConfigFile} ] || refuse "not configured yet"
+[ ! -e ${keepRouterStoppedFile} ] || refuse "its cluster was stopped: the pulumi up that starts it again does"
 `;
 
 /**
  * Writes MongoDB's systemd unit, and the script that systemd runs before each start to block unsafe starts. A running
  * server is unaffected until it restarts.
  */
-export async function writeUnit({ spec }: MongoDbContext, guest: Guest): Promise<void> {
+export async function writeSystemdUnit({ spec }: MongoDbContext, guest: Guest): Promise<void> {
   const { name } = guest;
-  const { server, user, unit } = softwareOf(spec.options, name);
-  await guest.write(`/etc/systemd/system/${unit}`, renderUnit(name, user, hasVolume(name) ? [] : routerUnitSettings));
-  if (hasVolume(name)) {
+  const { server, user, unit } = softwareForMember(spec.options, name);
+  await guest.write(
+    `/etc/systemd/system/${unit}`,
+    renderUnit(name, user, memberHasDataVolume(name) ? [] : routerUnitSettings),
+  );
+  if (memberHasDataVolume(name)) {
     const start = {
       server: server.name,
       user,
-      configured: optionsFile,
-      data: dataDirectory,
+      configured: serverConfigFile,
+      data: dataDirectoryName,
       first: copyOptionsCommand,
     };
     return installStartGuard(guest, unit, start);
   }
-  await guest.run(sh`mkdir -p ${dirname(startGuardPath)}; systemctl daemon-reload`);
-  await guest.write(startGuardPath, routerGuardScript, { mode: "0755" });
+  await guest.run(sh`mkdir -p ${dirname(startGuardScriptPath)}; systemctl daemon-reload`);
+  await guest.write(startGuardScriptPath, routerGuardScript, { mode: "0755" });
 }

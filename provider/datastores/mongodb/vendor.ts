@@ -1,7 +1,7 @@
 import type { AptSource } from "../../guest/aptSources";
 import type { ServerPackages } from "../../member/upgrade";
 import type { Options } from "./options";
-import { hasVolume } from "./roles";
+import { memberHasDataVolume } from "./roles";
 
 /** The names and package sources that differ between MongoDB distributions. */
 interface Vendor {
@@ -45,23 +45,24 @@ export const vendors: Record<Options["vendor"], Vendor> = {
 };
 
 /** Returns the name of the server binary that a member runs. */
-export const serverBinaryOf = (member: string): "mongod" | "mongos" => (hasVolume(member) ? "mongod" : "mongos");
+export const serverBinaryOf = (member: string): "mongod" | "mongos" =>
+  memberHasDataVolume(member) ? "mongod" : "mongos";
 
 export const systemdUnitOf = (member: string): string => `${serverBinaryOf(member)}.service`;
 
 /** The packages, systemd unit and system user that MongoDB needs on a member. */
-export interface Software extends ServerPackages {
+export interface MemberSoftware extends ServerPackages {
   packages: string[];
   user: string;
 }
 
-export function softwareOf({ vendor }: Pick<Options, "vendor">, member: string): Software {
+export function softwareForMember({ vendor }: Pick<Options, "vendor">, member: string): MemberSoftware {
   const { mongosh, family, user, [serverBinaryOf(member)]: name } = vendors[vendor];
   return {
     server: { name, title: "MongoDB" },
     families: [family],
     unit: systemdUnitOf(member),
-    packages: hasVolume(member) ? [name, mongosh, "xfsprogs"] : [name, mongosh],
+    packages: memberHasDataVolume(member) ? [name, mongosh, "xfsprogs"] : [name, mongosh],
     user,
   };
 }

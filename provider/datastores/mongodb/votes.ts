@@ -1,15 +1,15 @@
-import { eventually } from "../../eventually";
+import { waitUntil } from "../../waiting";
 import type { Member } from "../../planning/spec";
 import { hostAndPortOf, type MongoDbContext } from "./configuration";
-import { gateTimeoutSeconds, waitForPrimary } from "./healthChecks";
+import { healthCheckTimeoutSeconds, waitForPrimary } from "./healthChecks";
 import {
   queryReplicationInfo,
   type ReplicaSetConfig,
   type ReplSetConfigReply,
   type ReplicaSetConfigMember,
 } from "./replication";
-import { groupOf } from "./roles";
-import { runReadCommands, tryCommand, requireSuccess, type Reply } from "./mongosh";
+import { memberGroupNameOf } from "./roles";
+import { runReadCommands, runCommandUnchecked, requireCommandSuccess, type CommandReply } from "./mongosh";
 
 /** A member's voting status in its replica set configuration. `none` means that it is not in the configuration. */
 export type VotingStatus = "none" | "without a vote" | "with a vote";
@@ -63,14 +63,14 @@ export async function setVotingStatus(
 ): Promise<void> {
   const { log } = await cluster.guest(viaMember);
   const change = desired === "none" ? `remove ${member.name}` : `include ${member.name} ${desired}`;
-  const goal = `${groupOf(viaMember)} to ${change}`;
-  await eventually(goal, { seconds: gateTimeoutSeconds, every: 1000, log }, async () => {
+  const goal = `${memberGroupNameOf(viaMember)} to ${change}`;
+  await waitUntil(goal, { seconds: healthCheckTimeoutSeconds, every: 1000, log }, async () => {
     const { guest, config } = await waitForPrimary(cluster, viaMember);
     if (votingStatusOf(config, member) !== desired) {
       const command = { replSetReconfig: withVotingStatus(config, member, desired), maxTimeMS: 60_000 };
-      const reply = await tryCommand(guest, command);
+      const reply = await runCommandUnchecked(guest, command);
       if (transientErrorCodes.includes(reply.codeName ?? "")) return reply.errmsg!;
-      requireSuccess(guest, command, reply);
+      requireCommandSuccess(guest, command, reply);
     }
     const [current] = await runReadCommands<[ReplSetConfigReply]>(guest, {
       replSetGetConfig: 1,
@@ -86,14 +86,17 @@ export async function setVotingStatus(
 /** Makes a member step down if it is the primary and not the only voter. The step-down is never forced. */
 export async function stepDown(cluster: MongoDbContext, { name }: Member): Promise<void> {
   const guest = await cluster.guest(name);
-  await eventually(
+  await waitUntil(
     `another member to take over as primary from ${name}`,
-    { seconds: gateTimeoutSeconds, log: guest.log },
+    { seconds: healthCheckTimeoutSeconds, log: guest.log },
     async () => {
       const { state, status, config } = await queryReplicationInfo(guest);
       if (state === undefined) return status.errmsg!;
       if (state !== "primary" || config?.members.filter(({ votes }) => votes > 0).length === 1) return true;
-      const { errmsg } = await tryCommand<Reply>(guest, { replSetStepDown: 120, secondaryCatchUpPeriodSecs: 10 });
+      const { errmsg } = await runCommandUnchecked<CommandReply>(guest, {
+        replSetStepDown: 120,
+        secondaryCatchUpPeriodSecs: 10,
+      });
       return errmsg ?? "it has stepped down";
     },
   );

@@ -1,6 +1,6 @@
-import { withAssumedVersion } from "../../planning/versions";
+import { fillInMissingVersion } from "../../planning/versions";
 import type { ArgumentChange } from "../datastore";
-import { describeSettingChanges, configHeader, needsNoRestart } from "./settings/configuration";
+import { describeSettingChanges, renderConfigHeader, canApplySettingsLive } from "./settings/configuration";
 import type { Options } from "./options";
 import { describePermissionChange } from "./settings/permissions";
 import type { Status } from "./status";
@@ -9,18 +9,18 @@ import type { Status } from "./status";
  * Predicts a member's status after the user has changed settings or passwords, but before the change is applied. Adding
  * or removing members has no effect here, because a member's configuration names no other members.
  */
-export function withPendingChange(status: Status, { options, passwords }: ArgumentChange<Options>): Status {
+export function statusWithPendingChange(status: Status, { options, passwords }: ArgumentChange<Options>): Status {
   if (!("configured" in status)) return status;
   const permissionChange = options && describePermissionChange(options.was, options.wanted);
   const clientChange = [passwords, permissionChange].filter((note) => note !== undefined).join(", ");
   const settingsChange = options && describeSettingChanges(options.was, options.wanted) !== "" ? options : undefined;
   return {
-    ...withAssumedVersion(status, options?.was),
+    ...fillInMissingVersion(status, options?.was),
     ...(settingsChange && {
       configured: false,
       settings: describeSettingChanges(settingsChange.was, settingsChange.wanted),
       ...(status.is === "up" && {
-        current: status.current && needsNoRestart(settingsChange.wanted, configHeader(settingsChange.was)),
+        current: status.current && canApplySettingsLive(settingsChange.wanted, renderConfigHeader(settingsChange.was)),
       }),
     }),
     // A member that is not installed has no users yet. The `configure` step creates all of them.

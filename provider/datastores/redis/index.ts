@@ -1,31 +1,31 @@
 import type { Datastore } from "../datastore";
-import { approval } from "./approval";
-import { withPendingChange } from "./change";
+import { actionApprovalRules } from "./approval";
+import { statusWithPendingChange } from "./change";
 import { runCliCommand } from "./cluster/client";
-import { unknownSettings } from "./settings/unknownSettings";
+import { findUnknownSettings } from "./settings/unknownSettings";
 import { hostRequirements } from "./requirements";
-import { model } from "./model";
-import { observe } from "./observe";
-import { options, type Options } from "./options";
-import { disruptionLimit, plan, type Action } from "./plan";
-import { report } from "./report";
-import { checkReplaceable } from "./rules";
+import { memberStatusModel } from "./model";
+import { observeMemberStatus } from "./observe";
+import { optionsSchema, type Options } from "./options";
+import { maxUnavailableMembers, planClusterChanges, type Action } from "./plan";
+import { reportMemberStatus } from "./report";
+import { checkServersCanBeReplaced } from "./rules";
 import type { Status } from "./status";
-import { handlers } from "./actions/handlers";
+import { handlersByAction } from "./actions/handlers";
 
 export const redis: Datastore<Options, Status, Action> = {
   options: {
-    schema: options,
+    schema: optionsSchema,
     passwordArgument: "password",
     immutable: ["vendor", "persistence"],
-    unknownSettings,
-    withPendingChange,
+    unknownSettings: findUnknownSettings,
+    withPendingChange: statusWithPendingChange,
   },
   requirements: hostRequirements,
-  observe,
-  model,
-  plan,
-  disruption: { maxUnavailable: disruptionLimit, checkReplaceable },
-  actions: { handlers, approval },
-  cli: { report, command: runCliCommand },
+  observe: observeMemberStatus,
+  model: memberStatusModel,
+  plan: planClusterChanges,
+  disruption: { maxUnavailable: maxUnavailableMembers, checkReplaceable: checkServersCanBeReplaced },
+  actions: { handlers: handlersByAction, approval: actionApprovalRules },
+  cli: { report: reportMemberStatus, command: runCliCommand },
 };

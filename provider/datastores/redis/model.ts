@@ -1,6 +1,11 @@
-import { defaultModel, pickPersistentFields, readyHostStatus, type StatusModel } from "../../member/model";
 import {
-  isClustered,
+  defaultStatusModel,
+  pickFieldsSurvivingRestart,
+  readyHostStatus,
+  type StatusPredictionModel,
+} from "../../member/model";
+import {
+  hasJoinedCluster,
   membersInFailover,
   slotsByPrimary,
   shardOf,
@@ -20,17 +25,17 @@ import {
 } from "./slots/slots";
 
 /** The rules that predict the status of Redis members during `pulumi preview`, which cannot connect to them. */
-export const model: StatusModel<Status> = {
-  ...defaultModel,
+export const memberStatusModel: StatusPredictionModel<Status> = {
+  ...defaultStatusModel,
   healthy: (name, members, last) => ({
     ...healthy(name, members),
-    ...(last && "installed" in last && pickPersistentFields(last, ["secured", "left"])),
+    ...(last && "installed" in last && pickFieldsSurvivingRestart(last, ["secured", "left"])),
   }),
   stopped: (name, members) => {
     const { id, role } = healthy(name, members);
     return { is: "down", data: true, id, ...readyHostStatus, secured: true, held: role };
   },
-  isClustered,
+  isClustered: hasJoinedCluster,
   volatileFields: () => ["offset", "memory"],
   settle,
   afterLoss,
@@ -46,14 +51,14 @@ function settle(assumed: Statuses, observed: Record<string, Status | undefined>)
   return Object.fromEntries(
     afterFailover(assumed).map(([name, status]) => [
       name,
-      status.is === "up" && isClustered(status) ? { ...status, knows } : status,
+      status.is === "up" && hasJoinedCluster(status) ? { ...status, knows } : status,
     ]),
   );
 }
 
 const clusteredNodeIds = (statuses: Statuses): string[] =>
   runningMembers(statuses)
-    .filter(([, view]) => isClustered(view))
+    .filter(([, view]) => hasJoinedCluster(view))
     .map(([, { id }]) => id);
 
 /** Returns the node IDs that the members listed in `CLUSTER NODES` when they were last queried. */
@@ -61,7 +66,7 @@ function previouslyKnownIds(names: string[], observed: Record<string, Status | u
   // An unreachable or starting member is given a placeholder ID, so its real ID would look like an unmanaged node.
   if (names.some((name) => observed[name]?.is === "unreachable" || observed[name]?.is === "starting")) return [];
   return names.flatMap((name) =>
-    observed[name]?.is === "up" && isClustered(observed[name]) ? observed[name].knows : [],
+    observed[name]?.is === "up" && hasJoinedCluster(observed[name]) ? observed[name].knows : [],
   );
 }
 

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { TimedOut } from "../../errors";
-import { eventually } from "../../eventually";
+import { waitUntil } from "../../waiting";
 import type { Guest } from "../../guest/guest";
-import { missingPackages } from "../../guest/packages";
+import { findMissingPackages } from "../../guest/packages";
 import { parseKeyValues } from "../../guest/shell";
 import { isUnitDown, readUnitState } from "../../guest/unit";
 import {
@@ -10,10 +10,10 @@ import {
   observeMemberVolume,
   parsePackageStatus,
   printCertificatesScript,
-  printServerVersionAndGuardScript,
+  printInstallStatusScript,
   printUnheldPackageScript,
 } from "../../member/observe";
-import { isUpgraded, printUpgradeMarkerScript } from "../../member/upgrade";
+import { isPackageUpgradeApplied, printLastUpgradeHashScript } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
 import {
   isCredentialMismatch,
@@ -24,46 +24,46 @@ import {
 } from "./cluster/client";
 import {
   dataDirectory,
-  dataFile,
+  persistenceFileName,
   dataPath,
-  packagePrefixes,
+  packageNamePrefixes,
   configDirectory,
-  configHeader,
-  isAcceptedClientLineHash,
-  needsNoRestart,
-  nodesFile,
+  renderConfigHeader,
+  isAclLineHashUpToDate,
+  canApplySettingsLive,
+  nodesConfFile,
   configFile,
   renderConfigFile,
   requiredPackages,
   sha256,
-  runningHeaderFile,
-  vendorOf,
-  withoutClientUser,
+  runningSettingsFile,
+  vendorPackagesAndUser,
+  removeDefaultUserAclLine,
 } from "./settings/configuration";
 import {
-  printFirstRewriteScript,
-  isFirstRewritePending,
+  detectFirstAofRewriteScript,
+  isFirstAofRewritePending,
   describeSyncProgress,
   type InfoFields,
 } from "./persistence/disk";
 import {
-  hasFailed,
-  isHealthUndecided,
+  isNodeFailed,
+  isNodeHealthUndecided,
   isInHandshake,
-  isSelf,
+  hasMyselfFlag,
   findSelfNode,
   primariesAwaitingFailover,
   type Node,
 } from "./cluster/nodes";
 import type { OpenSlot, HostStatus, Status, ServerStatus } from "./status";
 import { hasSlot, parseSlots, slotCount } from "./slots/slots";
-import { findStraySlots } from "./slots/strayKeys";
+import { findUnownedSlotsWithKeys } from "./slots/strayKeys";
 
 /** The maximum seconds to wait for the members to reconnect and agree on their primaries, before reading a status. */
 const settleSeconds = 60;
 
 /** Reads one member's status from its host: its packages, volume, data and Redis server. Changes nothing. */
-export async function observe(cluster: RedisContext, member: Member): Promise<Status> {
+export async function observeMemberStatus(cluster: RedisContext, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
   const server = await (cluster.passive ? observeServer(cluster, guest) : observeSettledServer(cluster, guest));
   const volume = await observeMemberVolume(guest, cluster, member, {
@@ -87,7 +87,7 @@ export async function observe(cluster: RedisContext, member: Member): Promise<St
   const { said: view, why } = server;
   if (view) return respondingStatus(cluster, guest, view, { prepared, current, first: data.first });
   if (isCredentialMismatch(why) && !hasHadData) return { ...stopped, estranged: true, ...prepared };
-  return unresponsiveStatus(server, prepared, running === configHeader(cluster.spec.options));
+  return unresponsiveStatus(server, prepared, running === renderConfigHeader(cluster.spec.options));
 }
 
 /**
@@ -104,7 +104,7 @@ async function respondingStatus(
   return {
     is: "up",
     ...(await observeServerStatus(cluster, guest, view)),
-    ...(isFirstRewritePending(view.info, first) && { unsaved: true as const }),
+    ...(isFirstAofRewritePending(view.info, first) && { unsaved: true as const }),
     current,
     ...prepared,
     ...checkClientPasswords(cluster, view, prepared),
@@ -142,7 +142,8 @@ async function observeServerStatus(
   guest: Guest,
   view: ServerView,
 ): Promise<Omit<ServerStatus, "current">> {
-  const strays = view.nodes.length < 2 ? [] : await findStraySlots(guest, cluster.authority, findSelfNode(view.nodes));
+  const strays =
+    view.nodes.length < 2 ? [] : await findUnownedSlotsWithKeys(guest, cluster.authority, findSelfNode(view.nodes));
   return toServerStatus(withStraySlots(view, strays), [...cluster.spec.members, ...cluster.leaving]);
 }
 
@@ -159,7 +160,7 @@ function withStraySlots(view: ServerView, strays: number[]): ServerView {
     });
   return {
     ...view,
-    nodes: view.nodes.map((node) => (isSelf(node) ? { ...node, open: [...node.open, ...open(node)] } : node)),
+    nodes: view.nodes.map((node) => (hasMyselfFlag(node) ? { ...node, open: [...node.open, ...open(node)] } : node)),
   };
 }
 
@@ -171,17 +172,17 @@ function withStraySlots(view: ServerView, strays: number[]): ServerView {
  * - the node's `id` and `role`, as stored in `nodes.conf`.
  */
 const printDataStateScript = ({ spec }: RedisContext): string => `data=$root/${dataDirectory}
-[ -z "$(ls -A "$data/${dataFile(spec.options)}" 2>/dev/null)" ] || echo data=yes
-${printFirstRewriteScript("$data")}
-sed -n 's/^\\([0-9a-f]*\\) .*\\bmyself,\\([a-z]*\\).*/id=\\1\\nrole=\\2/p' "$data/${nodesFile}" 2>/dev/null || true`;
+[ -z "$(ls -A "$data/${persistenceFileName(spec.options)}" 2>/dev/null)" ] || echo data=yes
+${detectFirstAofRewriteScript("$data")}
+sed -n 's/^\\([0-9a-f]*\\) .*\\bmyself,\\([a-z]*\\).*/id=\\1\\nrole=\\2/p' "$data/${nodesConfFile}" 2>/dev/null || true`;
 
 /**
  * Returns "yes" if the server is running its first AOF rewrite after a full sync. The check needs a command on the
  * host, so it is skipped unless `INFO` reports a rewrite in progress.
  */
-export const probeFirstRewrite = async (guest: Guest, info: InfoFields): Promise<string | undefined> =>
+export const probeFirstAofRewrite = async (guest: Guest, info: InfoFields): Promise<string | undefined> =>
   info.aof_rewrite_in_progress === "1"
-    ? parseKeyValues(await guest.probe(printFirstRewriteScript(dataPath))).first
+    ? parseKeyValues(await guest.probe(detectFirstAofRewriteScript(dataPath))).first
     : undefined;
 
 interface ServerObservation {
@@ -192,11 +193,11 @@ interface ServerObservation {
 }
 
 /** Returns the state of the server's systemd unit. */
-export const serverUnitState = (guest: Guest, { spec }: RedisContext): Promise<string> =>
-  readUnitState(guest, vendorOf(spec.options).server);
+export const readServerUnitState = (guest: Guest, { spec }: RedisContext): Promise<string> =>
+  readUnitState(guest, vendorPackagesAndUser(spec.options).server);
 
 async function observeServer(cluster: RedisContext, guest: Guest): Promise<ServerObservation> {
-  const state = await serverUnitState(guest, cluster);
+  const state = await readServerUnitState(guest, cluster);
   return { state, ...(isUnitDown(state) ? { why: "" } : await queryServer(guest, cluster.authority)) };
 }
 
@@ -207,7 +208,7 @@ async function observeServer(cluster: RedisContext, guest: Guest): Promise<Serve
  */
 async function observeSettledServer(cluster: RedisContext, guest: Guest): Promise<ServerObservation> {
   let last: ServerObservation = { state: "", why: "" };
-  await eventually("the cluster state to settle", { seconds: settleSeconds, steady: 3, log: guest.log }, async () => {
+  await waitUntil("the cluster state to settle", { seconds: settleSeconds, steady: 3, log: guest.log }, async () => {
     last = await observeServer(cluster, guest);
     const { state, said: view, why } = last;
     if (isUnitDown(state)) return true;
@@ -229,7 +230,7 @@ function checkSettled({ info, nodes, cluster }: ServerView): true | string {
   // There is nothing to wait for if the server is not in a cluster, or if some slots are not assigned yet.
   if (nodes.length < 2 || cluster.cluster_slots_assigned !== String(slotCount)) return true;
   const formatNodes = (listed: Node[]) => listed.map(({ address, id }) => address ?? id).join(", ");
-  const undecided = nodes.filter(isHealthUndecided);
+  const undecided = nodes.filter(isNodeHealthUndecided);
   if (undecided.length > 0) return `the server has no connection to ${formatNodes(undecided)}`;
   const awaitingFailover = primariesAwaitingFailover(nodes);
   if (awaitingFailover.length > 0) return `no replica has taken over from ${formatNodes(awaitingFailover)} yet`;
@@ -265,7 +266,7 @@ function toServerStatus(
     ok: cluster.cluster_state === "ok",
     knows: known.map((node) => node.id).sort(),
     failed: known
-      .filter(hasFailed)
+      .filter(isNodeFailed)
       .map((node) => node.id)
       .sort(),
     offset: numberOf(info.role === "master" ? "master_repl_offset" : "slave_repl_offset"),
@@ -298,16 +299,16 @@ async function observeSoftware(
   member: Member,
 ): Promise<Omit<HostStatus, "mounted" | "hasHadData" | "left"> & { current: boolean; running: string }> {
   const { spec, authority, passwords } = cluster;
-  const missing = await missingPackages(guest, requiredPackages(spec.options));
+  const missing = await findMissingPackages(guest, requiredPackages(spec.options));
   const output = await guest.probe(
     [
-      printServerVersionAndGuardScript(vendorOf(spec.options).server),
-      printUnheldPackageScript(packagePrefixes),
-      printUpgradeMarkerScript,
+      printInstallStatusScript(vendorPackagesAndUser(spec.options).server),
+      printUnheldPackageScript(packageNamePrefixes),
+      printLastUpgradeHashScript,
       `echo "options=$(grep -v '^user default ' ${configFile} 2>/dev/null | sha256sum | cut -d ' ' -f 1)"`,
       `echo "client=$(grep '^user default ' ${configFile} 2>/dev/null | sha256sum | cut -d ' ' -f 1)"`,
       printCertificatesScript(configDirectory, configFile, "authority"),
-      `echo ---; cat ${runningHeaderFile} 2>/dev/null || true`,
+      `echo ---; cat ${runningSettingsFile} 2>/dev/null || true`,
     ].join("\n"),
   );
   const [head = "", running = ""] = output.split("---\n");
@@ -316,9 +317,10 @@ async function observeSoftware(
   return {
     ...parsePackageStatus(fields, missing, cluster),
     configured:
-      !fields.keyless && options === sha256(withoutClientUser(renderConfigFile(spec, member, passwords, authority))),
-    ...(client !== sha256("") && { secured: isAcceptedClientLineHash(client, passwords, spec.options) }),
-    current: needsNoRestart(spec.options, running) && isUpgraded(fields, cluster),
+      !fields.keyless &&
+      options === sha256(removeDefaultUserAclLine(renderConfigFile(spec, member, passwords, authority))),
+    ...(client !== sha256("") && { secured: isAclLineHashUpToDate(client, passwords, spec.options) }),
+    current: canApplySettingsLive(spec.options, running) && isPackageUpgradeApplied(fields, cluster),
     running,
     ...parseCertificateStatus(fields, cluster),
   };

@@ -1,5 +1,11 @@
 import { z } from "zod";
-import { majorVersionSchema, mustBe, packageSourceSchema, restartTrigger, upgradeTrigger } from "../options";
+import {
+  majorVersionSchema,
+  mustBeError,
+  packageSourceSchema,
+  restartTriggerSchema,
+  upgradeTriggerSchema,
+} from "../options";
 
 /**
  * Returns the canonical name of a setting, so that its aliases compare equal. For example, `slave-priority` becomes
@@ -96,21 +102,21 @@ export function normalizeSettingValue(given: string | number | boolean): string 
  * The commands that clients may run only if the user allows them. FLUSHDB and FLUSHALL delete all keys, and a malformed
  * RESTORE payload can crash a server that does not validate it (`sanitize-dump-payload`).
  */
-export const optInCommands = ["flushdb", "flushall", "restore"] as const;
+export const optInClientCommands = ["flushdb", "flushall", "restore"] as const;
 
 /** The persistence modes. They decide how many writes may be lost when all members of a shard lose power at once. */
 export const persistenceModes = ["every-second", "always", "snapshots"] as const;
 
-const sizeError = mustBe('a size such as "512mb" or "2gb", as a string');
+const sizeError = mustBeError('a size such as "512mb" or "2gb", as a string');
 
-const commandsError = mustBe("an object with `allow` and `refuse`, each a list of commands");
+const commandsError = mustBeError("an object with `allow` and `refuse`, each a list of commands");
 const clientCommands = z
   .strictObject(
     {
       allow: z
         .array(
-          z.enum(optInCommands, {
-            error: `must be one of ${optInCommands.join(", ")}. Every other command is either allowed already, or could reconfigure the cluster, stop it or reveal its secrets`,
+          z.enum(optInClientCommands, {
+            error: `must be one of ${optInClientCommands.join(", ")}. Every other command is either allowed already, or could reconfigure the cluster, stop it or reveal its secrets`,
           }),
           commandsError,
         )
@@ -141,14 +147,14 @@ const clientCommands = z
       });
   });
 
-export const options = z
+export const optionsSchema = z
   .strictObject({
-    restartTrigger,
-    upgradeTrigger,
+    restartTrigger: restartTriggerSchema,
+    upgradeTrigger: upgradeTriggerSchema,
     packages: packageSourceSchema,
-    vendor: z.enum(["redis", "valkey"], mustBe('"redis" or "valkey"')),
+    vendor: z.enum(["redis", "valkey"], mustBeError('"redis" or "valkey"')),
     version: majorVersionSchema("7.0"),
-    persistence: z.enum(persistenceModes, mustBe(`one of ${persistenceModes.join(", ")}`)).default("every-second"),
+    persistence: z.enum(persistenceModes, mustBeError(`one of ${persistenceModes.join(", ")}`)).default("every-second"),
     maxMemory: z
       .string(sizeError)
       .regex(/^[1-9]\d*([kmg]b?)?$/i, sizeError)
@@ -172,9 +178,9 @@ export const options = z
             z.number(),
             z.boolean(),
           ],
-          mustBe("a string, a number or a boolean"),
+          mustBeError("a string, a number or a boolean"),
         ),
-        mustBe("an object whose keys are setting names"),
+        mustBeError("an object whose keys are setting names"),
       )
       .default({}),
   })
@@ -193,4 +199,4 @@ export const options = z
         refuse(key, 'cannot be set unless persistence is "snapshots". Remove it, or use that persistence mode');
     }
   });
-export type Options = z.infer<typeof options>;
+export type Options = z.infer<typeof optionsSchema>;

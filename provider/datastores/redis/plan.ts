@@ -1,40 +1,40 @@
 import { planContextOf, planHostPreparation, type PlanContext as BasePlanContext } from "../../member/planContext";
-import { namesWhere, type Statuses as StatusesOf } from "../../member/status";
-import { membershipOf } from "../../member/membership";
+import { memberNamesWhere, type Statuses as StatusesOf } from "../../member/status";
+import { groupMembersForPlanning } from "../../member/membership";
 import {
-  inBatches,
-  stepsWithoutMembers,
+  batchRollingUpdateSteps,
+  buildPlaceholderSteps,
   maxUnavailableForQuorum,
   sequentialSteps,
   restartUnresponsiveSteps,
   parallelSteps,
-  pendingChangeNote,
+  stepNoteForPendingChange,
   type Step,
 } from "../../planning/step";
 import { planShutdown } from "../../planning/shutdown";
-import type { Desired } from "../../planning/spec";
+import type { DesiredClusterState } from "../../planning/spec";
 import { upgradePaths } from "./upgradePaths";
-import { model } from "./model";
+import { memberStatusModel } from "./model";
 import { planShardRestarts } from "./restarts";
-import { unmanagedNodeIds, checkTargetMemory, checkTargetVersions, checkSafety } from "./rules";
+import { unmanagedNodeIds, checkMoveTargetsHaveMemory, checkMoveTargetVersions, checkSafetyRules } from "./rules";
 import {
-  targetCanReadSource,
-  ownershipAfterMoves,
-  unfinishedMoves,
+  isMoveVersionCompatible,
+  slotOwnersAfterMoves,
+  findUnfinishedSlotMoves,
   desiredShards,
-  ownershipAfterPromotions,
+  slotOwnersAfterPromotions,
   type Shard,
 } from "./shards";
 import {
   describeMembers,
   isUpOrStarting,
-  isClustered,
-  hasYetToReport,
+  hasJoinedCluster,
+  isClusterRoleUnknown,
   membersInFailover,
   slotsByPrimary,
   shardOf,
   runningMembers,
-  isReturningWithData,
+  willComeUpWithData,
   type HostStatus,
   type Status,
   type Statuses,
@@ -87,10 +87,10 @@ interface PlanContext extends BasePlanContext<Status> {
  * Interrupted slot migrations are completed first. New members join before the slots are rebalanced. A member is
  * removed only when it owns no slots.
  */
-export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
-  const membership = membershipOf(desired, observed, model.afterServerReplaced);
+export function planClusterChanges(desired: DesiredClusterState, observed: Record<string, Status>): Step<Action>[] {
+  const membership = groupMembersForPlanning(desired, observed, memberStatusModel.afterServerReplaced);
   if (desired.state === "stopped") return planStop(desired.members, membership.counted, observed);
-  const refusal = checkSafety({ ...membership, replaced: desired.replace ?? [] });
+  const refusal = checkSafetyRules({ ...membership, replaced: desired.replace ?? [] });
   if (refusal) throw refusal;
 
   const { vendor = "redis" } = desired;
@@ -98,7 +98,7 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
     planContextOf(desired, observed, membership, upgradePaths[vendor as keyof typeof upgradePaths]),
   );
   const preparation = prepareGuests(context);
-  const returning = namesWhere(membership.counted, isReturningWithData);
+  const returning = memberNamesWhere(membership.counted, willComeUpWithData);
   if (returning.length > 0 || membership.staying.some(([, { is }]) => is === "silent"))
     return [...preparation, ...planReturnToService(context, returning)];
 
@@ -154,7 +154,7 @@ function withSlotOwnership(context: BasePlanContext<Status>): PlanContext {
   return {
     ...context,
     guests: staying.filter((member): member is [string, Status & HostStatus] => "installed" in member[1]),
-    gone: namesWhere(counted, (status, name) => !desired.members.includes(name) && mayServe(status)),
+    gone: memberNamesWhere(counted, (status, name) => !desired.members.includes(name) && mayServe(status)),
     owned,
     begun: complementSlots(unionSlots(...owned.values())).length === 0,
   };
@@ -164,7 +164,7 @@ function withSlotOwnership(context: BasePlanContext<Status>): PlanContext {
  * Returns whether the member's server is running or would start again. A member whose volume marks it as removed can
  * still be running, if its `leave` step was interrupted.
  */
-const mayServe = (status: Status): boolean => isReturningWithData(status) || status.is === "up";
+const mayServe = (status: Status): boolean => willComeUpWithData(status) || status.is === "up";
 
 /**
  * Plans the steps that prepare the members' hosts: packages, volumes, configuration files and the clients' ACL user.
@@ -172,10 +172,13 @@ const mayServe = (status: Status): boolean => isReturningWithData(status) || sta
  */
 function prepareGuests(context: PlanContext): Step<Action>[] {
   const { guests, counted } = context;
-  const unsecured = namesWhere(guests, ({ secured }) => secured === false);
+  const unsecured = memberNamesWhere(guests, ({ secured }) => secured === false);
   return [
     ...planHostPreparation(context, { guests, mayRun: mayServe, evidence: describeMembers }),
-    ...parallelSteps("secure", unsecured).map((step) => ({ ...step, ...pendingChangeNote("passwords", counted) })),
+    ...parallelSteps("secure", unsecured).map((step) => ({
+      ...step,
+      ...stepNoteForPendingChange("passwords", counted),
+    })),
   ];
 }
 
@@ -185,7 +188,7 @@ function prepareGuests(context: PlanContext): Step<Action>[] {
  * themselves. Other changes are only announced, because slot ownership is unknown until the members are up.
  */
 function planReturnToService(context: PlanContext, returning: string[]): Step<Action>[] {
-  const unconfigured = namesWhere(context.staying, (status) => status.is === "silent" && !status.configured);
+  const unconfigured = memberNamesWhere(context.staying, (status) => status.is === "silent" && !status.configured);
   return [
     ...startReturning(returning, context.observed),
     ...restartUnresponsiveSteps(unconfigured),
@@ -213,9 +216,9 @@ function startReturning(names: string[], observed: Record<string, Status>): Step
  */
 function stepAfterReturn({ staying, gone, begun }: PlanContext): Step<"verify" | "bootstrap"> {
   const hadData = (status: Status) => "hasHadData" in status && status.hasHadData;
-  const verified = namesWhere(staying, hadData);
+  const verified = memberNamesWhere(staying, hadData);
   const isEveryMemberVerified = staying.every(
-    ([, status]) => hadData(status) && (isUpOrStarting(status) || hasYetToReport(status)),
+    ([, status]) => hadData(status) && (isUpOrStarting(status) || isClusterRoleUnknown(status)),
   );
   if (gone.length === 0 && isEveryMemberVerified) return { do: "verify", on: verified };
   return { do: begun || verified.length > 0 ? "verify" : "bootstrap", on: [] };
@@ -226,8 +229,9 @@ function stepAfterReturn({ staying, gone, begun }: PlanContext): Step<"verify" |
  * preview. These steps name no members, because their order is known only once all members are serving.
  */
 function announcePendingChanges({ staying, gone, pending, owned }: PlanContext): Step<Action>[] {
-  const isAny = (predicate: (status: Status, name: string) => boolean) => namesWhere(staying, predicate).length > 0;
-  return stepsWithoutMembers({
+  const isAny = (predicate: (status: Status, name: string) => boolean) =>
+    memberNamesWhere(staying, predicate).length > 0;
+  return buildPlaceholderSteps({
     move: gone.some((name) => countSlots(owned.get(name) ?? []) > 0),
     restart: isAny((status) => status.is === "up" && !status.current),
     resize: isAny(({ is }, name) => is !== "down" && name in pending.resize),
@@ -242,15 +246,15 @@ function announcePendingChanges({ staying, gone, pending, owned }: PlanContext):
  */
 const finishMoves = ({ begun, counted }: PlanContext): Step<"move">[] =>
   begun
-    ? unfinishedMoves(counted)
-        .filter((each) => targetCanReadSource(each, counted))
+    ? findUnfinishedSlotMoves(counted)
+        .filter((each) => isMoveVersionCompatible(each, counted))
         .map(moveStep)
     : [];
 
 /** Plans the start of members that are down without data. A member that lost its data is first reset to a new node. */
 function startEmptyMembers({ staying }: PlanContext): Step<"clean" | "start">[] {
-  const used = namesWhere(staying, (status) => status.is === "down" && status.hasHadData);
-  const down = namesWhere(staying, ({ is }) => is === "down");
+  const used = memberNamesWhere(staying, (status) => status.is === "down" && status.hasHadData);
+  const down = memberNamesWhere(staying, ({ is }) => is === "down");
   return [...parallelSteps("clean", used), ...parallelSteps("start", down)];
 }
 
@@ -288,7 +292,7 @@ function needsNoJoin(
   // A replica that will be rebuilt with a newer version joins after the rebuild. Its primary may already run that
   // version, and then cannot sync an older replica.
   if (name !== head && name in upgrades && name in pending.rebuild) return true;
-  if (!isClustered(status) || !isKnownToAll(status, observed)) return false;
+  if (!hasJoinedCluster(status) || !isKnownToAll(status, observed)) return false;
   return name === instead || isReplicaOf(status, observed[instead]);
 }
 
@@ -297,7 +301,7 @@ function needsNoJoin(
  * have run `CLUSTER FORGET` for it.
  */
 const isKnownToAll = ({ id }: RunningStatus, observed: Record<string, Status>): boolean =>
-  runningMembers(Object.entries(observed)).every(([, other]) => !isClustered(other) || other.knows.includes(id));
+  runningMembers(Object.entries(observed)).every(([, other]) => !hasJoinedCluster(other) || other.knows.includes(id));
 
 const isReplicaOf = ({ role, of }: RunningStatus, owner: Status | undefined): boolean =>
   role === "replica" && owner?.is === "up" && of === owner.id;
@@ -306,28 +310,28 @@ const isReplicaOf = ({ role, of }: RunningStatus, owner: Status | undefined): bo
 function changeCluster(context: PlanContext, shards: Shard[]): Step<Action>[] {
   const { desired, counted, gone, owned, upgrades } = context;
   if (!context.begun) return [];
-  const unfinished = unfinishedMoves(counted);
-  const deferred = unfinished.filter((each) => !targetCanReadSource(each, counted));
-  const afterUnfinished = ownershipAfterMoves(
+  const unfinished = findUnfinishedSlotMoves(counted);
+  const deferred = unfinished.filter((each) => !isMoveVersionCompatible(each, counted));
+  const afterUnfinished = slotOwnersAfterMoves(
     owned,
-    unfinished.filter((each) => targetCanReadSource(each, counted)),
+    unfinished.filter((each) => isMoveVersionCompatible(each, counted)),
   );
-  const beforeRebalance = ownershipAfterPromotions(ownershipAfterMoves(afterUnfinished, deferred), shards);
+  const beforeRebalance = slotOwnersAfterPromotions(slotOwnersAfterMoves(afterUnfinished, deferred), shards);
   const primaries = shards.map(({ head }) => head);
   const planned = planRebalance(beforeRebalance, primaries);
   const refusal =
-    checkTargetMemory(planned, beforeRebalance, counted) ??
-    checkTargetVersions([...deferred, ...planned], counted, upgrades);
+    checkMoveTargetsHaveMemory(planned, beforeRebalance, counted) ??
+    checkMoveTargetVersions([...deferred, ...planned], counted, upgrades);
   if (refusal) throw refusal;
 
   const isUpgrading = Object.keys(upgrades).length > 0;
-  const ownedNow = ownershipAfterPromotions(afterUnfinished, shards);
+  const ownedNow = slotOwnersAfterPromotions(afterUnfinished, shards);
   const queues = shards.map((shard) =>
     planShardRestarts(context, shard, !isUpgrading || countSlots(ownedNow.get(shard.head) ?? []) > 0),
   );
-  const restarts = inBatches<Action>(
+  const restarts = batchRollingUpdateSteps<Action>(
     queues.filter((rounds) => rounds.length > 0),
-    Math.min(desired.maxUnavailable ?? 1, disruptionLimit(desired.members).most),
+    Math.min(desired.maxUnavailable ?? 1, maxUnavailableMembers(desired.members).most),
     ["promote"],
   );
   // Upgrades finish before slots move, because an older version cannot read the keys that a newer version sends.
@@ -379,7 +383,7 @@ const needsCleanup = ({ guests, counted }: PlanContext): boolean =>
  * If every shard has a replica, no primary has to stop, so the limit is one member per shard. Otherwise primaries have
  * to stop, and the limit keeps a majority of them running even if one more fails.
  */
-export function disruptionLimit(members: string[]): { most: number; because: string } {
+export function maxUnavailableMembers(members: string[]): { most: number; because: string } {
   const shards = [...new Set(members.map(shardOf))];
   const isAlone = (shard: number) => members.filter((name) => shardOf(name) === shard).length === 1;
   if (!shards.some(isAlone))

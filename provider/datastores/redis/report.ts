@@ -2,23 +2,23 @@ import type { Guest } from "../../guest/guest";
 import { parseUpstreamVersion, readInstalledVersion } from "../../guest/packages";
 import { sh } from "../../guest/shell";
 import { isUnitDown } from "../../guest/unit";
-import { reportIfHeldStopped } from "../../member/report";
+import { statusRowIfKeptStopped } from "../../member/report";
 import type { Member } from "../../planning/spec";
-import type { MemberReport } from "../datastore";
+import type { MemberStatusRow } from "../datastore";
 import { isLoadingError, queryServer, type RedisContext, type ServerView } from "./cluster/client";
-import { vendorOf } from "./settings/configuration";
-import { isFirstRewritePending, describeSyncProgress, type InfoFields } from "./persistence/disk";
-import { hasFailed, unownedOpenSlots, findSelfNode, type Node } from "./cluster/nodes";
-import { probeFirstRewrite, serverUnitState } from "./observe";
+import { vendorPackagesAndUser } from "./settings/configuration";
+import { isFirstAofRewritePending, describeSyncProgress, type InfoFields } from "./persistence/disk";
+import { isNodeFailed, migratingSlotsWithoutOwner, findSelfNode, type Node } from "./cluster/nodes";
+import { probeFirstAofRewrite, readServerUnitState } from "./observe";
 import { formatSlots } from "./slots/slots";
 
 /** Returns a member's current role, state and problems for the `status` command. */
-export async function report(cluster: RedisContext, { name }: Member): Promise<MemberReport> {
+export async function reportMemberStatus(cluster: RedisContext, { name }: Member): Promise<MemberStatusRow> {
   const guest = await cluster.guest(name);
-  const { server } = vendorOf(cluster.spec.options);
-  const state = await serverUnitState(guest, cluster);
+  const { server } = vendorPackagesAndUser(cluster.spec.options);
+  const state = await readServerUnitState(guest, cluster);
   const version = parseUpstreamVersion(await readInstalledVersion(guest, server));
-  const held = await reportIfHeldStopped(guest, { unit: state, server: "the server", wanted: cluster.spec.state });
+  const held = await statusRowIfKeptStopped(guest, { unit: state, server: "the server", wanted: cluster.spec.state });
   if (held) return { ...held, version };
   if (isUnitDown(state)) return { role: "down", state, version, wrong: { what: `the server on ${name} is ${state}` } };
   const { said: view, why } = await queryServer(guest, cluster.authority);
@@ -48,7 +48,7 @@ function roleOf({ of, slots }: Node): string {
  * Returns a replica's lag, as the bytes that it has received but not yet applied. Bytes that the primary has not
  * delivered yet are not included, because the replica cannot measure them.
  */
-function lagOf(info: InfoFields): MemberReport["lag"] {
+function lagOf(info: InfoFields): MemberStatusRow["lag"] {
   const behind = Number(info.slave_read_repl_offset ?? 0) - Number(info.slave_repl_offset ?? 0);
   return { words: `${behind} bytes`, measures: { behind } };
 }
@@ -89,12 +89,12 @@ async function collectFindings(guest: Guest, server: string, { info, nodes, clus
   const link = findSelfNode(nodes).of === undefined ? undefined : describeSyncProgress(info);
   return {
     link,
-    lost: formatSlots(unownedOpenSlots(nodes)),
+    lost: formatSlots(migratingSlotsWithoutOwner(nodes)),
     syncs: link === undefined ? 0 : await countRecentFullSyncs(guest, server),
-    unsaved: isFirstRewritePending(info, await probeFirstRewrite(guest, info)),
+    unsaved: isFirstAofRewritePending(info, await probeFirstAofRewrite(guest, info)),
     writes: [info.aof_last_write_status, info.rdb_last_bgsave_status],
     state: cluster.cluster_state,
-    failed: nodes.filter(hasFailed).length,
+    failed: nodes.filter(isNodeFailed).length,
   };
 }
 

@@ -1,5 +1,5 @@
 import type { MachineRequirements } from "../../guest/machine";
-import { busPort, packagePrefixes, port, vendorOf } from "./settings/configuration";
+import { clusterBusPort, packageNamePrefixes, port, vendorPackagesAndUser } from "./settings/configuration";
 import type { Options } from "./options";
 
 /** The MiB that a server needs for connections and replication, in addition to its keys. */
@@ -38,16 +38,16 @@ export function lowMemoryWarning(options: Pick<Options, "maxMemory">, total: str
 
 /** Returns the requirements that the preflight checks apply to a member's host. */
 export function hostRequirements(options: Options): MachineRequirements {
-  const { server } = vendorOf(options);
+  const { server } = vendorPackagesAndUser(options);
   const clients = Number(options.configuration.maxclients ?? 10_000);
   return {
     server: options.vendor === "redis" ? "Redis" : "Valkey",
     release: options.vendor === "redis" && options.version !== "8.0" ? "12" : "13",
     unit: `${server}.service`,
     processes: [server],
-    packages: packagePrefixes,
+    packages: packageNamePrefixes,
     rivals: options.vendor === "redis" ? ["valkey-server*"] : ["redis-server*"],
-    ports: { clients: [port], members: [port, busPort] },
+    ports: { clients: [port], members: [port, clusterBusPort] },
     memory: memoryRequirement(options),
     files: { wanted: clients + 32, by: "maxclients", packaged: 65_535 },
     space: 100,

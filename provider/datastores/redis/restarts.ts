@@ -1,8 +1,8 @@
-import { planRestartRounds, type PlanContext } from "../../member/planContext";
-import { namesWhere } from "../../member/status";
+import { planRestartStepsPerMember, type PlanContext } from "../../member/planContext";
+import { memberNamesWhere } from "../../member/status";
 import { parallelSteps, type Step } from "../../planning/step";
 import type { Shard } from "./shards";
-import { isClustered, shardOf, type Status, type Statuses, type RunningStatus } from "./status";
+import { hasJoinedCluster, shardOf, type Status, type Statuses, type RunningStatus } from "./status";
 
 type RestartAction =
   "install" | "mount" | "configure" | "start" | "join" | "restart" | "resize" | "rebuild" | "promote";
@@ -25,7 +25,7 @@ export function planShardRestarts(
   ownsSlots: boolean,
 ): Step<RestartAction>[][] {
   const { counted, gone, pending } = context;
-  const outdated = namesWhere(
+  const outdated = memberNamesWhere(
     counted,
     (status, name) =>
       members.includes(name) &&
@@ -38,7 +38,7 @@ export function planShardRestarts(
     { do: "join", on: [name] },
   ];
   const replicas = members.filter((name) => name !== head);
-  const rounds = planRestartRounds(
+  const rounds = planRestartStepsPerMember(
     replicas.filter((name) => outdated.includes(name)),
     context,
     rejoinSteps,
@@ -46,13 +46,13 @@ export function planShardRestarts(
   if (!outdated.includes(head)) return rounds;
 
   const views = new Map(counted);
-  const leaving = gone.filter((name) => shardOf(name) === shardOf(head) && isClustered(views.get(name)!));
+  const leaving = gone.filter((name) => shardOf(name) === shardOf(head) && hasJoinedCluster(views.get(name)!));
   const [candidate] = ownsSlots ? sortByReadiness([...replicas, ...leaving], counted) : [];
   const before = parallelSteps("promote", candidate ? [candidate] : []);
   const after = parallelSteps("promote", candidate && !replicas.includes(candidate) ? [head] : []);
   return [
     ...rounds,
-    ...planRestartRounds([head], context, rejoinSteps).map((round) => [...before, ...round, ...after]),
+    ...planRestartStepsPerMember([head], context, rejoinSteps).map((round) => [...before, ...round, ...after]),
   ];
 }
 

@@ -1,18 +1,18 @@
 import { Refused } from "../../errors";
 import { isOlderVersion, type MajorUpgrade } from "../../planning/versions";
 import {
-  checkAllMembersObserved,
+  checkAllMemberStatesKnown,
   firstRefusal,
-  checkNoForeignVolume,
-  checkOthersAreServing,
+  checkNoUnrecognizedVolume,
+  checkOtherMembersAreServing,
   type SafetyRule as BaseRule,
 } from "../../member/rules";
-import { namesOf, namesWhere, statusesWhere } from "../../member/status";
+import { namesFromStatuses, memberNamesWhere, statusesWhere } from "../../member/status";
 import type { Membership as BaseMembership } from "../../member/membership";
 import {
   describeMembers,
-  hasYetToReport,
-  isClustered,
+  isClusterRoleUnknown,
+  hasJoinedCluster,
   membersInFailover,
   slotsByPrimary,
   shardOf,
@@ -34,10 +34,10 @@ type Rule = BaseRule<Membership>;
  * Checks that the cluster is safe to change, and returns the first refusal, if any. The checks run in the order in
  * which a user must fix the problems.
  */
-export function checkSafety(membership: Membership): Refused | undefined {
+export function checkSafetyRules(membership: Membership): Refused | undefined {
   const rules: Rule[] = [
-    () => checkAllMembersObserved(membership, describeMembers),
-    () => checkNoForeignVolume(membership.counted, describeMembers),
+    () => checkAllMemberStatesKnown(membership, describeMembers),
+    () => checkNoUnrecognizedVolume(membership.counted, describeMembers),
     membersFormOneCluster,
     noFailoverIsInProgress,
     noUnmanagedNodeIsRunning,
@@ -52,9 +52,9 @@ export function checkSafety(membership: Membership): Refused | undefined {
  * `CLUSTER MEET` would merge the clusters and keep one owner per slot, so the other owner's keys would be lost.
  */
 const membersFormOneCluster: Rule = ({ counted }) => {
-  const inCluster = runningMembers(counted).filter(([, view]) => isClustered(view) || view.slots !== "");
+  const inCluster = runningMembers(counted).filter(([, view]) => hasJoinedCluster(view) || view.slots !== "");
   const isKnownToAll = (id: string) => inCluster.every(([, { knows }]) => knows.includes(id));
-  const unknownOwners = namesWhere(inCluster, ({ id, slots }) => slots !== "" && !isKnownToAll(id));
+  const unknownOwners = memberNamesWhere(inCluster, ({ id, slots }) => slots !== "" && !isKnownToAll(id));
   if (unknownOwners.length === 0) return undefined;
   return new Refused(
     "cannot change the cluster while some members do not know all slot owners",
@@ -88,8 +88,8 @@ const noUnmanagedNodeIsRunning: Rule = ({ counted, forgotten }) => {
   const witnesses = runningMembers(counted).filter(([, { knows, failed }]) =>
     knows.some((id) => !known.has(id) && !failed.includes(id)),
   );
-  const [witness] = namesOf(witnesses);
-  if (witness === undefined || counted.some(([, status]) => hasYetToReport(status))) return undefined;
+  const [witness] = namesFromStatuses(witnesses);
+  if (witness === undefined || counted.some(([, status]) => isClusterRoleUnknown(status))) return undefined;
   return new Refused(
     "cannot change a cluster that contains a running node which is not one of its members",
     describeMembers(witnesses),
@@ -105,7 +105,7 @@ const noUnmanagedNodeIsRunning: Rule = ({ counted, forgotten }) => {
  */
 const everySlotHasItsData: Rule = ({ counted, forgotten }) => {
   const unserved = complementSlots(unionSlots(...slotsByPrimary(counted).values()));
-  if (unserved.length === 0 || counted.some(([, status]) => hasYetToReport(status))) return undefined;
+  if (unserved.length === 0 || counted.some(([, status]) => isClusterRoleUnknown(status))) return undefined;
   const hadData = counted.some(([, status]) => "hasHadData" in status && status.hasHadData);
   if (!hadData && forgotten.length === 0) return undefined;
   return new Refused(
@@ -125,7 +125,7 @@ function describeManualRecovery(statuses: Statuses, unserved: Slots): string {
   const orphans = views
     .filter(([, { of }]) => of !== undefined && !views.some(([, { id }]) => id === of))
     .sort(([, a], [, b]) => (b.offset ?? 0) - (a.offset ?? 0));
-  const candidates = namesOf(
+  const candidates = namesFromStatuses(
     orphans.filter(([, { of }], index) => orphans.findIndex(([, other]) => other.of === of) === index),
   );
   if (candidates.length > 0) {
@@ -153,9 +153,9 @@ const cliCommand = (member: string, command: string): string =>
 const failoverStaysPossible: Rule = ({ counted, replaced }) => {
   if (replaced.length === 0) return undefined;
   const down = statusesWhere(counted, (status, name) => !replaced.includes(name) && !(status.is === "up" && status.ok));
-  if (down.length > 0) return checkOthersAreServing(namesOf(down), describeMembers(down));
+  if (down.length > 0) return checkOtherMembersAreServing(namesFromStatuses(down), describeMembers(down));
   const hasShardPeer = (name: string) =>
-    counted.some(([other, status]) => other !== name && shardOf(other) === shardOf(name) && isClustered(status));
+    counted.some(([other, status]) => other !== name && shardOf(other) === shardOf(name) && hasJoinedCluster(status));
   if (replaced.every(hasShardPeer)) return undefined;
   return new Refused(
     "cannot replace the server of a shard's only member",
@@ -171,7 +171,7 @@ const failoverStaysPossible: Rule = ({ counted, replaced }) => {
  * - The member is a primary with a running replica. Clients would wait until the cluster detects the failure.
  * - Another member of its shard has data that are not on disk yet. A crash of that member would lose those data.
  */
-export function checkReplaceable(replaced: string[], observed: Record<string, Status>): Refused | undefined {
+export function checkServersCanBeReplaced(replaced: string[], observed: Record<string, Status>): Refused | undefined {
   const statuses = Object.entries(observed);
   const peers = (name: string) =>
     statusesWhere(
@@ -195,11 +195,13 @@ export function checkReplaceable(replaced: string[], observed: Record<string, St
 /** Describes how the user can make a replica take over from a primary. */
 function describeSwitchover(primary: string, peers: Statuses): string {
   const linked = statusesWhere(peers, (status) => status.is === "up" && status.linked);
-  const candidates = namesOf(statusesWhere(linked, (status) => status.is === "up" && !status.unsaved)).join(" or ");
+  const candidates = namesFromStatuses(statusesWhere(linked, (status) => status.is === "up" && !status.unsaved)).join(
+    " or ",
+  );
   if (linked.length === 0)
-    return `no replica is in sync. Wait until ${namesOf(peers).join(" or ")} has reconnected, then run \`pulumi refresh\``;
+    return `no replica is in sync. Wait until ${namesFromStatuses(peers).join(" or ")} has reconnected, then run \`pulumi refresh\``;
   if (candidates === "")
-    return `no replica has all data on disk. Wait until ${namesOf(linked).join(" or ")} has saved its data, then run \`pulumi refresh\``;
+    return `no replica has all data on disk. Wait until ${namesFromStatuses(linked).join(" or ")} has saved its data, then run \`pulumi refresh\``;
   return `remove \`replace\` and change \`restartTrigger\`. The rolling restart promotes a replica in each shard, and you can then replace ${primary}. If ${candidates} must be replaced too, replace it before the restart. If the primary's server is broken, run \`openstack server stop ${primary}\`, wait for the failover, and run \`pulumi refresh\``;
 }
 
@@ -220,7 +222,7 @@ function refuseIfPeersAreUnsaved(replaced: string[], peers: (name: string) => St
  * Refuses to move keys to a member that lacks the memory for them, because it would evict keys or reject writes. The
  * estimate assumes that keys are spread evenly over the slots.
  */
-export function checkTargetMemory(
+export function checkMoveTargetsHaveMemory(
   planned: Move<string>[],
   owned: ReadonlyMap<string, Slots>,
   statuses: Statuses,
@@ -250,7 +252,7 @@ export function checkTargetMemory(
  * Refuses to move slots to a member with an older version, because it could not read the keys. Compares the versions
  * that the members will have after their pending upgrades.
  */
-export function checkTargetVersions(
+export function checkMoveTargetVersions(
   planned: Move<string>[],
   statuses: Statuses,
   upgrades: Record<string, MajorUpgrade>,

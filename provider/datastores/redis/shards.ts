@@ -1,6 +1,6 @@
 import { isOlderVersion } from "../../planning/versions";
 import {
-  isClustered,
+  hasJoinedCluster,
   slotsByPrimary,
   shardOf,
   runningMembers,
@@ -46,7 +46,7 @@ const runningAmong = (members: string[], statuses: Statuses): [name: string, vie
  * the member that joined first.
  */
 const existingPrimary = (members: string[], statuses: Statuses): string | undefined =>
-  runningAmong(members, statuses).find(([, view]) => view.role === "primary" && isClustered(view))?.[0];
+  runningAmong(members, statuses).find(([, view]) => view.role === "primary" && hasJoinedCluster(view))?.[0];
 
 /**
  * Returns the best synced replica to promote. Prefers replicas whose data are on disk, then the highest replication
@@ -63,7 +63,7 @@ function bestCandidate(owner: string, members: string[], statuses: Statuses): st
 }
 
 /** Returns the slots of each primary after the given moves. */
-export function ownershipAfterMoves(owned: ReadonlyMap<string, Slots>, moves: Move<string>[]): Map<string, Slots> {
+export function slotOwnersAfterMoves(owned: ReadonlyMap<string, Slots>, moves: Move<string>[]): Map<string, Slots> {
   const result = new Map(owned);
   for (const { from, to, slots } of moves) {
     result.set(from, subtractSlots(result.get(from) ?? [], slots));
@@ -76,7 +76,7 @@ export function ownershipAfterMoves(owned: ReadonlyMap<string, Slots>, moves: Mo
  * Returns the slots of each primary after the planned failovers. In those failovers, each primary that is being removed
  * hands its slots to a remaining member of its shard.
  */
-export function ownershipAfterPromotions(owned: ReadonlyMap<string, Slots>, shards: Shard[]): Map<string, Slots> {
+export function slotOwnersAfterPromotions(owned: ReadonlyMap<string, Slots>, shards: Shard[]): Map<string, Slots> {
   const result = new Map(owned);
   for (const { head, instead } of shards) {
     if (instead === undefined) continue;
@@ -91,7 +91,7 @@ export function ownershipAfterPromotions(owned: ReadonlyMap<string, Slots>, shar
  * to the current primary of the target shard. These may not be the original source and target, because a failover may
  * have happened since.
  */
-export function unfinishedMoves(statuses: Statuses): Move<string>[] {
+export function findUnfinishedSlotMoves(statuses: Statuses): Move<string>[] {
   const owned = [...slotsByPrimary(statuses)];
   const found = new Map<string, Move<string>>();
   for (const [name, view] of runningMembers(statuses))
@@ -112,13 +112,13 @@ export function unfinishedMoves(statuses: Statuses): Move<string>[] {
 function primaryOf(member: string | undefined, statuses: Statuses): string | undefined {
   if (member === undefined) return undefined;
   const primaries = runningMembers(statuses).filter(
-    ([name, view]) => shardOf(name) === shardOf(member) && view.role === "primary" && isClustered(view),
+    ([name, view]) => shardOf(name) === shardOf(member) && view.role === "primary" && hasJoinedCluster(view),
   );
   return (primaries.find(([, { slots }]) => slots !== "") ?? primaries[0])?.[0];
 }
 
 /** Returns whether the target of a move can read the source's keys. A server cannot read keys from a newer version. */
-export function targetCanReadSource({ from, to }: Move<string>, statuses: Statuses): boolean {
+export function isMoveVersionCompatible({ from, to }: Move<string>, statuses: Statuses): boolean {
   const [sourceVersion, targetVersion] = [runningVersionOf(statuses, from), runningVersionOf(statuses, to)];
   return sourceVersion === undefined || targetVersion === undefined || !isOlderVersion(targetVersion, sourceVersion);
 }

@@ -1,8 +1,8 @@
 import {
-  describeUncertainState,
+  describeNeitherUpNorDown,
   summarizeMembers,
-  namesOf,
-  type UnknownStatus,
+  namesFromStatuses,
+  type UnobservedMemberStatus,
   type CommonHostStatus as BaseHostStatus,
   type Statuses as StatusesOf,
 } from "../../member/status";
@@ -70,7 +70,7 @@ export interface ServerStatus {
  * cluster. Such a member counts as down, and is restarted.
  */
 export type Status =
-  | UnknownStatus
+  | UnobservedMemberStatus
   | ({ is: "down"; data: boolean; id?: string; estranged?: true } & HostStatus)
   | ({ is: "starting" } & HostStatus)
   | ({ is: "silent"; why: string } & HostStatus)
@@ -83,17 +83,17 @@ export type Statuses = StatusesOf<Status>;
 export const shardOf = (name: string): number => Number(/-(\d+)-\d+$/.exec(name)![1]);
 
 /** Returns whether the member is in a cluster, which means that it knows at least one other node. */
-export const isClustered = (status: Status): boolean => status.is === "up" && status.knows.length > 1;
+export const hasJoinedCluster = (status: Status): boolean => status.is === "up" && status.knows.length > 1;
 export const isUpOrStarting = ({ is }: Status): boolean => is === "up" || is === "starting";
 /**
  * Returns whether the member is expected to serve its existing data again. It is either down with data on its volume,
  * or still starting. A member that was removed from the cluster does not count.
  */
-export const isReturningWithData = (status: Status): boolean =>
+export const willComeUpWithData = (status: Status): boolean =>
   (status.is === "starting" || (status.is === "down" && status.data)) && !status.left;
 /** Returns whether the member's slots and primary are still unknown, because it does not respond yet. */
-export const hasYetToReport = (status: Status): boolean =>
-  isReturningWithData(status) || status.is === "starting" || status.is === "silent";
+export const isClusterRoleUnknown = (status: Status): boolean =>
+  willComeUpWithData(status) || status.is === "starting" || status.is === "silent";
 
 export const runningMembers = (statuses: Statuses): [name: string, view: RunningStatus][] =>
   statuses.filter((each): each is [string, RunningStatus] => each[1].is === "up");
@@ -108,7 +108,7 @@ export const membersInFailover = (statuses: Statuses): string[] => {
       view.role === "replica" &&
       !runningMembers(statuses).some(([other, { role }]) => role === "primary" && shardOf(other) === shardOf(name)),
   );
-  return namesOf(
+  return namesFromStatuses(
     replicas.filter(([name, { id }]) =>
       replicas.some(([other, { of }]) => of === id && shardOf(other) === shardOf(name)),
     ),
@@ -132,7 +132,7 @@ export const describeMembers = (statuses: Statuses): string => summarizeMembers(
 
 function describeMember(status: Status): string {
   if (status.is === "up") return describeRunningMember(status);
-  if (status.is !== "down") return describeUncertainState(status);
+  if (status.is !== "down") return describeNeitherUpNorDown(status);
   const left = status.left ? ", removed from the cluster" : "";
   const held = status.held ? `, held stopped as ${status.held}` : "";
   return `${describeStoppedMember(status)}${left}${held}`;

@@ -7,7 +7,7 @@ import type { Status, RunningStatus } from "./status";
  * Predicts a member's status after the arguments have changed, but before the change is applied. For example, a changed
  * password marks the member as not secured. Previews use this instead of connecting to the member.
  */
-export function withPendingChange(status: Status, { options, passwords }: ArgumentChange<Options>): Status {
+export function statusWithPendingChange(status: Status, { options, passwords }: ArgumentChange<Options>): Status {
   if (!("installed" in status)) return status;
   const isRestartTriggered = options !== undefined && options.was.restartTrigger !== options.wanted.restartTrigger;
   const host = {

@@ -1,12 +1,12 @@
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { oncePerStep } from "../../member/runContext";
+import { oncePerStepHandler } from "../../member/runContext";
 import type { Member } from "../../planning/spec";
-import { findInitiator } from "./hosts";
+import { chooseAdmintoolsHost } from "./hosts";
 import { writeLicense } from "./parameters";
-import { dataPath, adminUser, debFile, enrolledReleaseFile, allMembers, type VerticaContext } from "./layout";
+import { dataPath, adminUser, debFile, lastInstallerReleaseFile, allMembers, type VerticaContext } from "./layout";
 import type { ActionHandler } from "./prepare";
-import { runTool } from "./tools";
+import { runAdminTool } from "./tools";
 
 /** The SSH key with which the installer logs in to all hosts as root. It exists only while the installer runs. */
 const keyFile = "/run/datastores/installer-key";
@@ -18,8 +18,8 @@ const removeKeyScript = sh`rm -f ${keyFile} ${keyFile}.pub; [ ! -e ${rootAuthori
  * Runs `install_vertica` to add members as hosts of the Vertica cluster. It also sets up an existing host again after
  * its server was replaced or its Vertica release changed.
  */
-export const enrolHosts: ActionHandler = oncePerStep(async (cluster, members) => {
-  const { hosts, guest } = await findInitiator(cluster);
+export const addHostsToCluster: ActionHandler = oncePerStepHandler(async (cluster, members) => {
+  const { hosts, guest } = await chooseAdmintoolsHost(cluster);
   const added = members.map(({ address }) => address).filter((address) => !hosts.includes(address));
   const all = allMembers(cluster).filter(({ address }) => [...hosts, ...added].includes(address));
   const hostFlags =
@@ -27,12 +27,12 @@ export const enrolHosts: ActionHandler = oncePerStep(async (cluster, members) =>
   await runInstaller(cluster, guest, all, hostFlags);
   await setUpMutualSsh(cluster, all);
   for (const { name } of all)
-    await (await cluster.guest(name)).write(enrolledReleaseFile, cluster.spec.options.version);
+    await (await cluster.guest(name)).write(lastInstallerReleaseFile, cluster.spec.options.version);
 });
 
 /** Removes a member's host from the cluster, and its SSH key from all other hosts. */
 export async function removeHost(cluster: VerticaContext, member: Member): Promise<void> {
-  const { hosts, guest } = await findInitiator(cluster);
+  const { hosts, guest } = await chooseAdmintoolsHost(cluster);
   const all = allMembers(cluster).filter(({ address }) => hosts.includes(address));
   // Remove the key first: once the host is gone, no later plan would repeat this step.
   await setUpMutualSsh(
@@ -61,7 +61,7 @@ async function runInstaller(
 echo "from=\\"${address}\\",expiry-time=\\"$(date -d '+2 hours' +%Y%m%d%H%M)\\" $(cat)" >>${rootAuthorizedKeys}`;
   try {
     await Promise.all(guests.map((guest) => guest.run(authorizeKeyScript, key)));
-    await runTool(initiator, "set up the hosts", [
+    await runAdminTool(initiator, "set up the hosts", [
       "/opt/vertica/sbin/install_vertica",
       ...hostFlags,
       ...["--deb", debFile, "--ssh-identity", keyFile, "--data-dir", dataPath, "--license", license],

@@ -2,7 +2,7 @@ import { Refused } from "../../errors";
 import { sh } from "../../guest/shell";
 import type { Member } from "../../planning/spec";
 import { certificateChecksum } from "../../security/bundle";
-import { findInitiator } from "./hosts";
+import { chooseAdmintoolsHost } from "./hosts";
 import { databaseName, databasePath, type VerticaContext } from "./layout";
 import { admintoolsCommand } from "./tools";
 
@@ -16,7 +16,7 @@ export interface LastGoodEpoch {
 
 /** Reads the last good epoch from the members of a database that is down. */
 export async function readLastGoodEpoch(cluster: VerticaContext, members: Member[]): Promise<LastGoodEpoch> {
-  const { guest } = await findInitiator(cluster);
+  const { guest } = await chooseAdmintoolsHost(cluster);
   const output = await guest.run(sh`cd /; ${admintoolsCommand("return_epoch", "-d", databaseName)}`);
   const [, epoch] = /(\d+)\s*$/.exec(output) ?? [];
   if (epoch === undefined)
@@ -31,7 +31,7 @@ export async function readLastGoodEpoch(cluster: VerticaContext, members: Member
  * Returns a short hash of the last good epoch and the member names. Users approve a recovery from that epoch by copying
  * the hash into the `recovery.evidence` argument.
  */
-export const recoveryEvidence = ({ epoch, logs }: LastGoodEpoch): string =>
+export const recoveryApprovalToken = ({ epoch, logs }: LastGoodEpoch): string =>
   certificateChecksum([epoch, ...Object.keys(logs).sort()].join(" ")).slice(0, 12);
 
 /** Describes the last good epoch and its end time, and lists the members that are ahead of it or behind it. */
@@ -54,11 +54,11 @@ function describeEpoch({ epoch, logs }: LastGoodEpoch): string {
  * Returns the error for a database that can start only by rolling back to its last good epoch. The message shows the
  * `recovery` argument with which users can approve the rollback.
  */
-export const recoveryRefusal = (observed: LastGoodEpoch): Refused =>
+export const recoveryNotApprovedError = (observed: LastGoodEpoch): Refused =>
   new Refused(
     "cannot start the database after an unclean shutdown, because it would roll back to its last good epoch. The `recovery` argument that approves this is missing or out of date",
     describeEpoch(observed),
     "if the database has other nodes, reattach their volumes, because they may hold later commits. " +
       "To discard all commits after that epoch, set " +
-      `\`recovery: { from: "${Object.keys(observed.logs)[0]}", evidence: "${recoveryEvidence(observed)}" }\``,
+      `\`recovery: { from: "${Object.keys(observed.logs)[0]}", evidence: "${recoveryApprovalToken(observed)}" }\``,
   );

@@ -1,5 +1,5 @@
 import { isConnectionLost, Refused, errorMessage } from "../../errors";
-import { eventually } from "../../eventually";
+import { waitUntil } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import { allMembers, memberNameByAddress, type VerticaContext } from "./layout";
 import { runQueries } from "./vsql";
@@ -64,7 +64,7 @@ export async function waitForAllNodesUp(cluster: VerticaContext): Promise<void> 
       return [errorMessage(error)];
     }
   };
-  await eventually(
+  await waitUntil(
     "all nodes to be up",
     { seconds: gateTimeoutSeconds, steady: 2, every: 1000, log: guest.log },
     async () => {

@@ -1,16 +1,38 @@
-import { oncePerStep } from "../../member/runContext";
+import { oncePerStepHandler } from "../../member/runContext";
 import { moveOldDataAside } from "../../member/dataDirectory";
 import { mountDataVolume } from "../../member/prepare";
-import { enrolHosts } from "./enrol";
+import { addHostsToCluster } from "./enrol";
 import { waitForAllNodesUp } from "./gates";
 import { deleteAdmintoolsConf } from "./hosts";
-import { bootstrap, drain, join, leave, markAsMembers, applyKSafety, rebalance } from "./nodes";
+import {
+  createDatabase,
+  moveDataOffNodes,
+  addOrRecoverNode,
+  removeNodeAndHost,
+  markMembersAsJoined,
+  applyKSafety,
+  rebalanceOntoNodes,
+} from "./nodes";
 import { applyLicenseAndParameters } from "./parameters";
 import { dataPath } from "./layout";
 import type { Action } from "./plan";
-import { configure, fetchPackage, install, createDataDirectory, type ActionHandler } from "./prepare";
+import {
+  configureMember,
+  fetchVerticaPackage,
+  installVertica,
+  createDataDirectory,
+  type ActionHandler,
+} from "./prepare";
 import { applySecuritySettings } from "./secure";
-import { stopAndHold, rebuild, recover, resize, restart, start, waitUntilSettled } from "./startStop";
+import {
+  stopAndKeepStopped,
+  rebuildMemberServer,
+  recoverFromLastGoodEpoch,
+  resizeMemberServer,
+  restartMember,
+  startNodesOrDatabase,
+  waitForToolsAndNodeStartup,
+} from "./startStop";
 
 const clean: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
@@ -19,33 +41,33 @@ const clean: ActionHandler = async (cluster, member) => {
   await createDataDirectory(guest);
 };
 
-const verify: ActionHandler = oncePerStep(async (cluster, members) => {
+const verify: ActionHandler = oncePerStepHandler(async (cluster, members) => {
   await waitForAllNodesUp(cluster);
-  await markAsMembers(cluster, members);
+  await markMembersAsJoined(cluster, members);
 });
 
 /** The function that performs each kind of plan step, keyed by action name. */
-export const handlers: Record<Action, ActionHandler> = {
-  wait: waitUntilSettled,
-  fetch: fetchPackage,
-  install,
+export const handlersByAction: Record<Action, ActionHandler> = {
+  wait: waitForToolsAndNodeStartup,
+  fetch: fetchVerticaPackage,
+  install: installVertica,
   mount: mountDataVolume,
-  configure,
+  configure: configureMember,
   clean,
-  enrol: enrolHosts,
-  bootstrap,
-  start,
-  recover,
+  enrol: addHostsToCluster,
+  bootstrap: createDatabase,
+  start: startNodesOrDatabase,
+  recover: recoverFromLastGoodEpoch,
   tune: applyLicenseAndParameters,
-  join,
-  rebalance,
+  join: addOrRecoverNode,
+  rebalance: rebalanceOntoNodes,
   protect: applyKSafety,
   secure: applySecuritySettings,
-  restart,
-  resize,
-  rebuild,
-  drain,
-  leave,
-  hold: stopAndHold,
+  restart: restartMember,
+  resize: resizeMemberServer,
+  rebuild: rebuildMemberServer,
+  drain: moveDataOffNodes,
+  leave: removeNodeAndHost,
+  hold: stopAndKeepStopped,
   verify,
 };

@@ -34,7 +34,7 @@ export async function readAdmintoolsHosts(guest: Guest): Promise<AdmintoolsHosts
  * Returns an SSH connection to each member, except those that the `forget` argument declares permanently gone. Members
  * that are being removed come last.
  */
-export const memberGuests = (cluster: VerticaContext): Promise<Guest[]> =>
+export const connectToMembers = (cluster: VerticaContext): Promise<Guest[]> =>
   Promise.all(
     allMembers(cluster)
       .filter(({ name }) => !cluster.spec.forget?.includes(name))
@@ -48,7 +48,7 @@ export const memberGuests = (cluster: VerticaContext): Promise<Guest[]> =>
  * A member whose admintools.conf lists the database is preferred. The tools copy that file to all hosts, so running
  * them on a new host would erase the database from every copy.
  */
-export async function findInitiator(cluster: VerticaContext): Promise<AdmintoolsHosts & { guest: Guest }> {
+export async function chooseAdmintoolsHost(cluster: VerticaContext): Promise<AdmintoolsHosts & { guest: Guest }> {
   const guests = await remainingGuests(cluster);
   const all = await Promise.all(guests.map(async (guest) => ({ guest, ...(await readAdmintoolsHosts(guest)) })));
   const withDatabase = all.find(({ listed }) => listed.length > 0);
@@ -59,7 +59,7 @@ export async function findInitiator(cluster: VerticaContext): Promise<Admintools
  * Returns the guests of the members that are still in the cluster. A removed member's admintools.conf is out of date.
  */
 async function remainingGuests(cluster: VerticaContext): Promise<Guest[]> {
-  const guests = await memberGuests(cluster);
+  const guests = await connectToMembers(cluster);
   const hasLeft = async (guest: Guest) => {
     const member = allMembers(cluster).find(({ name }) => name === guest.name)!;
     return (await observeDataVolume(guest, cluster.spec.owner, member, ":"))[0].left;

@@ -1,28 +1,28 @@
 import type { Datastore } from "../datastore";
-import { approval } from "./approval";
-import { withPendingChange } from "./change";
+import { actionApprovalRules } from "./approval";
+import { statusWithPendingChange } from "./change";
 import { hostRequirements } from "./requirements";
-import { model } from "./model";
-import { observe } from "./observe";
-import { options, type Options } from "./options";
-import { disruptionLimit, plan, type Action } from "./plan";
-import { runSqlCommand, stdinCommand, report } from "./report";
+import { memberStatusModel } from "./model";
+import { observeMemberStatus } from "./observe";
+import { optionsSchema, type Options } from "./options";
+import { maxUnavailableMembers, planClusterChanges, type Action } from "./plan";
+import { runSqlCommand, sqlStdinCommand, reportMemberStatus } from "./report";
 import type { Status } from "./status";
-import { handlers } from "./handlers";
+import { handlersByAction } from "./handlers";
 
 export const vertica: Datastore<Options, Status, Action> = {
   // There is no `unknownSettings`, because the database refuses an unknown parameter when it is set.
   options: {
-    schema: options,
+    schema: optionsSchema,
     passwordArgument: "dbadminPassword",
     immutable: [],
-    withPendingChange,
+    withPendingChange: statusWithPendingChange,
   },
   requirements: hostRequirements,
-  observe,
-  model,
-  plan,
-  disruption: { maxUnavailable: disruptionLimit },
-  actions: { handlers, approval },
-  cli: { report, command: runSqlCommand, stdinCommand },
+  observe: observeMemberStatus,
+  model: memberStatusModel,
+  plan: planClusterChanges,
+  disruption: { maxUnavailable: maxUnavailableMembers },
+  actions: { handlers: handlersByAction, approval: actionApprovalRules },
+  cli: { report: reportMemberStatus, command: runSqlCommand, stdinCommand: sqlStdinCommand },
 };

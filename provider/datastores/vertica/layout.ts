@@ -19,14 +19,15 @@ export const databasePath = `${dataPath}/${databaseName}`;
 
 export const configDirectory = "/etc/datastores/vertica";
 /** The file that stores the `restartTrigger` argument. A node needs a restart if this file changed after it started. */
-export const optionsFile = `${configDirectory}/options`;
-/** The copy of `optionsFile` that is made each time the node starts. */
-export const runningOptionsFile = "/run/datastores/vertica-options";
-export const renderOptionsFile = ({ restartTrigger = "" }: Options): string => `${JSON.stringify(restartTrigger)}\n`;
-/** A shell command that copies `optionsFile` to `runningOptionsFile`, unless the node is already running. */
-export const recordRunningOptionsScript = `pgrep -x vertica >/dev/null || install -D ${optionsFile} ${runningOptionsFile}`;
+export const restartTriggerFile = `${configDirectory}/options`;
+/** The copy of `restartTriggerFile` that is made each time the node starts. */
+export const restartTriggerAtStartFile = "/run/datastores/vertica-options";
+export const renderRestartTriggerFile = ({ restartTrigger = "" }: Options): string =>
+  `${JSON.stringify(restartTrigger)}\n`;
+/** A shell command that copies `restartTriggerFile` to its copy, unless the node is already running. */
+export const recordRestartTriggerScript = `pgrep -x vertica >/dev/null || install -D ${restartTriggerFile} ${restartTriggerAtStartFile}`;
 /** The file that records the release for which Vertica's installer last set up the host. */
-export const enrolledReleaseFile = `${configDirectory}/enrolled`;
+export const lastInstallerReleaseFile = `${configDirectory}/enrolled`;
 export const debFile = "/var/cache/datastores/vertica.deb";
 
 /** Returns all members: first the desired ones, then those that are being removed. */

@@ -1,13 +1,18 @@
-import { defaultModel, pickPersistentFields, readyHostStatus, type StatusModel } from "../../member/model";
+import {
+  defaultStatusModel,
+  pickFieldsSurvivingRestart,
+  readyHostStatus,
+  type StatusPredictionModel,
+} from "../../member/model";
 import type { Statuses } from "../../member/status";
 import { holdsData, type Status, type RunningStatus } from "./status";
 
 /** The functions that predict the status of Vertica members during a preview, without connecting to them. */
-export const model: StatusModel<Status> = {
-  ...defaultModel,
+export const memberStatusModel: StatusPredictionModel<Status> = {
+  ...defaultStatusModel,
   healthy: (_, members, last) => ({
     ...healthyStatus(members),
-    ...(last && "installed" in last && pickPersistentFields(last, ["release"])),
+    ...(last && "installed" in last && pickFieldsSurvivingRestart(last, ["release"])),
   }),
   stopped: (_, members) => ({ is: "down", data: true, ...enrolledHostStatus(members), held: true }),
   holdsData,

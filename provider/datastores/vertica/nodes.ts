@@ -1,33 +1,33 @@
 import { Refused } from "../../errors";
-import type { Progress } from "../../eventually";
+import type { ProgressCounters } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { measureVolumeIo } from "../../guest/traffic";
-import { observeDataVolume, writeMarker } from "../../guest/volume";
-import { oncePerStep } from "../../member/runContext";
+import { observeDataVolume, writeVolumeMarker } from "../../guest/volume";
+import { oncePerStepHandler } from "../../member/runContext";
 import { measureDiskUsage } from "../../member/dataDirectory";
 import type { Member } from "../../planning/spec";
 import { removeHost } from "./enrol";
 import { kSafetyQuery, waitForAllNodesUp, findRespondingNode } from "./gates";
-import { memberGuests, readAdmintoolsHosts, findInitiator, backUpAdmintoolsConf } from "./hosts";
-import { readNote } from "./volumeNotes";
+import { connectToMembers, readAdmintoolsHosts, chooseAdmintoolsHost, backUpAdmintoolsConf } from "./hosts";
+import { readVolumeMetadata } from "./volumeNotes";
 import { applyLicenseAndParameters } from "./parameters";
 import { databaseName, databasePath, dataPath, allMembers, systemdUnit, type VerticaContext } from "./layout";
 import type { ActionHandler } from "./prepare";
 import { checkRebalanceSpace } from "./rules";
-import { prepareForStart, startDatabase, startNode, stopDatabase } from "./startStop";
-import { admintoolsCommand, runTool, unattendedStartFlags } from "./tools";
+import { prepareNodesForStart, startDatabase, startNode, stopDatabase } from "./startStop";
+import { admintoolsCommand, runAdminTool, unattendedStartFlags } from "./tools";
 import { runQueries, executeStatements, vsqlCommand } from "./vsql";
 
 /**
  * Records on the members' volumes that they hold the database's data. From then on each node starts at boot, unless its
  * data directory is empty. Also starts the systemd unit, so that the node stops cleanly when its server shuts down.
  */
-export async function markAsMembers(cluster: VerticaContext, members: Member[]): Promise<void> {
+export async function markMembersAsJoined(cluster: VerticaContext, members: Member[]): Promise<void> {
   await backUpAdmintoolsConf(cluster);
   for (const member of members) {
     const guest = await cluster.guest(member.name);
-    await writeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
+    await writeVolumeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
     await guest.run(sh`systemctl start ${systemdUnit}`);
   }
 }
@@ -39,24 +39,24 @@ const moveDatabaseAside = (guest: Guest): Promise<string> =>
   );
 
 /** Creates the database and restarts it once, because encryption between nodes takes effect only after a restart. */
-export const bootstrap: ActionHandler = oncePerStep(async (cluster, members) => {
+export const createDatabase: ActionHandler = oncePerStepHandler(async (cluster, members) => {
   for (const member of allMembers(cluster)) {
     const guest = await cluster.guest(member.name);
     const [{ hasHadData, left }] = await observeDataVolume(guest, cluster.spec.owner, member, ":");
-    if (!left && (hasHadData || (await readNote(guest, "password")) !== ""))
+    if (!left && (hasHadData || (await readVolumeMetadata(guest, "password")) !== ""))
       throw new Refused(
         "cannot create a database while a member has data from an existing one",
         `${member.name} has data, or had data before`,
         "run `pulumi up` again to plan from the current state",
       );
   }
-  await Promise.all((await memberGuests(cluster)).map(moveDatabaseAside));
-  const { guest, listed } = await findInitiator(cluster);
+  await Promise.all((await connectToMembers(cluster)).map(moveDatabaseAside));
+  const { guest, listed } = await chooseAdmintoolsHost(cluster);
   if (listed.length > 0)
-    await runTool(guest, "drop the partly created database", admintoolsCommand("drop_db", "-d", databaseName));
-  await prepareForStart(cluster, members);
+    await runAdminTool(guest, "drop the partly created database", admintoolsCommand("drop_db", "-d", databaseName));
+  await prepareNodesForStart(cluster, members);
   const locationFlags = ["-s", members.map(({ address }) => address).join(), "-c", dataPath, "-D", dataPath];
-  await runTool(
+  await runAdminTool(
     guest,
     "create the database",
     admintoolsCommand("create_db", "-d", databaseName, ...locationFlags, "--skip-fs-checks", ...unattendedStartFlags),
@@ -67,15 +67,15 @@ export const bootstrap: ActionHandler = oncePerStep(async (cluster, members) => 
   await stopDatabase(cluster);
   if (!(await startDatabase(cluster, members)))
     throw new Error("cannot restart the new database. Run `pulumi up` again");
-  await markAsMembers(cluster, members);
+  await markMembersAsJoined(cluster, members);
 });
 
-export const join: ActionHandler = async (cluster, member) => {
+export const addOrRecoverNode: ActionHandler = async (cluster, member) => {
   const { guest } = await findRespondingNode(cluster);
   if ((await readAdmintoolsHosts(guest)).listed.includes(member.address))
     return startNode(cluster, member, ["--force"]);
-  await prepareForStart(cluster, [member]);
-  await runTool(
+  await prepareNodesForStart(cluster, [member]);
+  await runAdminTool(
     guest,
     `add ${member.name}`,
     admintoolsCommand("db_add_node", "-d", databaseName, "-s", member.address, ...unattendedStartFlags),
@@ -103,7 +103,7 @@ async function refuseIfSpaceIsShort(cluster: VerticaContext, guest: Guest, facto
 }
 
 /** Returns a function that measures the progress of a rebalance. */
-const rebalanceProgress = (guest: Guest) => async (): Promise<Progress> => {
+const rebalanceProgress = (guest: Guest) => async (): Promise<ProgressCounters> => {
   const query = "SELECT sum(transferred_bytes), sum(to_transfer_bytes) FROM rebalance_table_status WHERE is_latest";
   const { rows } = await runQueries(guest, { rows: query }).catch(() => ({ rows: [] }));
   const [moved = 0, left = 0] = (rows[0] ?? []).map((bytes) => Number(bytes) / 2 ** 20);
@@ -130,7 +130,7 @@ async function setNodeTypeAndRebalance(
     guest,
     changing.map(({ id }) => `ALTER NODE ${id} ${type}`),
   );
-  await runTool(
+  await runAdminTool(
     guest,
     "rebalance the database",
     [...vsqlCommand, "-c", "SELECT rebalance_cluster()"],
@@ -138,12 +138,12 @@ async function setNodeTypeAndRebalance(
   );
 }
 
-export const rebalance: ActionHandler = oncePerStep(async (cluster, members) => {
+export const rebalanceOntoNodes: ActionHandler = oncePerStepHandler(async (cluster, members) => {
   await setNodeTypeAndRebalance(cluster, members, "PERMANENT");
-  await markAsMembers(cluster, members);
+  await markMembersAsJoined(cluster, members);
 });
 
-export const drain: ActionHandler = oncePerStep((cluster, members) =>
+export const moveDataOffNodes: ActionHandler = oncePerStepHandler((cluster, members) =>
   setNodeTypeAndRebalance(cluster, members, "EPHEMERAL"),
 );
 
@@ -168,13 +168,13 @@ export async function applyKSafety(cluster: VerticaContext): Promise<void> {
   if (kSafety > currentKSafety) {
     await refuseIfSpaceIsShort(cluster, guest, (kSafety + 1) / (currentKSafety + 1));
     const commandLine = admintoolsCommand("rebalance_data", "-d", databaseName, "-k", String(kSafety));
-    await runTool(guest, "replicate all rows for the higher K-safety", commandLine, rebalanceProgress(guest));
+    await runAdminTool(guest, "replicate all rows for the higher K-safety", commandLine, rebalanceProgress(guest));
   }
   await markDesignKSafe(cluster, guest);
 }
 
 /** Removes a member's node from the database and its host from the cluster. The files on its volume are kept. */
-export const leave: ActionHandler = async (cluster, member) => {
+export const removeNodeAndHost: ActionHandler = async (cluster, member) => {
   const { guest } = await findRespondingNode(cluster);
   if ((await readAdmintoolsHosts(guest)).listed.includes(member.address)) {
     await waitForAllNodesUp(cluster);
@@ -187,14 +187,17 @@ export const leave: ActionHandler = async (cluster, member) => {
       "--skip-directory-cleanup",
       ...unattendedStartFlags,
     );
-    await runTool(guest, `remove ${member.name}`, commandLine, rebalanceProgress(guest));
+    await runAdminTool(guest, `remove ${member.name}`, commandLine, rebalanceProgress(guest));
   }
   if (member.name in (await findRespondingNode(cluster)).nodes)
     throw new Error(
       `cannot remove ${member.name}, because the database still has a node on it. ` +
         "Add the member back and run `pulumi up`, then remove it again",
     );
-  await writeMarker(await cluster.guest(member.name), cluster.spec.owner, member, { hasHadData: true, left: true });
+  await writeVolumeMarker(await cluster.guest(member.name), cluster.spec.owner, member, {
+    hasHadData: true,
+    left: true,
+  });
   await removeHost(cluster, member);
   await backUpAdmintoolsConf(cluster);
 };

@@ -1,37 +1,37 @@
 import { CommandFailed, errorMessage } from "../../errors";
-import { startGuardPath } from "../../guest/guard";
+import { startGuardScriptPath } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
-import { printInstalledVersionScript, missingPackages } from "../../guest/packages";
+import { printInstalledVersionScript, findMissingPackages } from "../../guest/packages";
 import { parseKeyValues } from "../../guest/shell";
 import { observeMemberVolume, printUnheldPackageScript } from "../../member/observe";
 import type { Member } from "../../planning/spec";
-import { defaultAuthorities } from "../../security/authorities";
+import { defaultCaNames } from "../../security/authorities";
 import { nodesQuery, kSafetyQuery, parseNodes, isVerticaRunning } from "./gates";
 import { readAdmintoolsHosts } from "./hosts";
 import { parametersQuery, hasDesiredLicenseAndParameters, isRestartPending } from "./parameters";
 import {
   databaseName,
   dataDirectoryName,
-  enrolledReleaseFile,
+  lastInstallerReleaseFile,
   memberNameByAddress,
-  optionsFile,
-  renderOptionsFile,
-  runningOptionsFile,
+  restartTriggerFile,
+  renderRestartTriggerFile,
+  restartTriggerAtStartFile,
   type VerticaContext,
 } from "./layout";
-import { securityQueries, isSecured } from "./secure";
+import { securityQueries, areSecuritySettingsApplied } from "./secure";
 import type { HostStatus, Status, DatabaseView } from "./status";
-import { isToolRunning } from "./tools";
+import { isAdminToolRunning } from "./tools";
 import { runQueries } from "./vsql";
 
 /** A shell command that prints `data` if the volume mounted at `$root` contains a Vertica catalog. */
 const detectCatalogScript = `[ -z "$(ls -A "$root/${dataDirectoryName}/${databaseName}/"*_catalog/Catalog 2>/dev/null)" ] || echo data`;
 
 /** Observes a member's package, volume, data and node. Changes nothing. */
-export async function observe(cluster: VerticaContext, member: Member): Promise<Status> {
+export async function observeMemberStatus(cluster: VerticaContext, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
   // Check this first: the later observations are valid only if no tool was running when they began.
-  const busy = await isToolRunning(guest);
+  const busy = await isAdminToolRunning(guest);
   const isRunning = await isVerticaRunning(guest);
   const volume = await observeMemberVolume(guest, cluster, member, {
     below: detectCatalogScript,
@@ -43,7 +43,7 @@ export async function observe(cluster: VerticaContext, member: Member): Promise<
   if (!isRunning) return { is: "down", data: volume.answer !== "", ...prepared };
   try {
     const view = await queryDatabaseView(cluster, guest);
-    const authorities = cluster.spec.authorities ?? defaultAuthorities;
+    const authorities = cluster.spec.authorities ?? defaultCaNames;
     return {
       is: "up",
       ...view,
@@ -72,25 +72,25 @@ async function queryDatabaseView(cluster: VerticaContext, guest: Guest): Promise
     ephemeral: nodes.flatMap(([name, { isEphemeral }]) => (isEphemeral ? [name] : [])),
     kSafety: { is: Number(results.safety[0]![0]), wanted: cluster.spec.options.kSafety },
     tuned: await hasDesiredLicenseAndParameters(cluster, guest, results.parameters),
-    secured: await isSecured(cluster, guest, results),
+    secured: await areSecuritySettingsApplied(cluster, guest, results),
     current: !isRestartPending(results.parameters),
   };
 }
 
 /** Observes a member's installed package and configuration files. */
 async function observeHost(cluster: VerticaContext, guest: Guest) {
-  const missing = await missingPackages(guest, ["vertica", "xfsprogs"]);
+  const missing = await findMissingPackages(guest, ["vertica", "xfsprogs"]);
   const { release, guarded, unheld, enrolled, options, running } = parseKeyValues(
     await guest.probe(`echo "release=$(${printInstalledVersionScript("vertica")} || true)"
-[ ! -e ${startGuardPath} ] || echo guarded=yes
+[ ! -e ${startGuardScriptPath} ] || echo guarded=yes
 ${printUnheldPackageScript(["vertica"])}
-echo "enrolled=$(cat ${enrolledReleaseFile} 2>/dev/null)"
-echo "options=$(cat ${optionsFile} 2>/dev/null)"
-echo "running=$(cat ${runningOptionsFile} 2>/dev/null)"`),
+echo "enrolled=$(cat ${lastInstallerReleaseFile} 2>/dev/null)"
+echo "options=$(cat ${restartTriggerFile} 2>/dev/null)"
+echo "running=$(cat ${restartTriggerAtStartFile} 2>/dev/null)"`),
   );
   const { hosts, listed } = await readAdmintoolsHosts(guest);
   const namesAt = (addresses: string[]) => addresses.map((address) => memberNameByAddress(cluster, address));
-  const desiredOptions = renderOptionsFile(cluster.spec.options).trim();
+  const desiredOptions = renderRestartTriggerFile(cluster.spec.options).trim();
   return {
     installed: missing.length === 0 && guarded === "yes",
     ...(release && { release }),

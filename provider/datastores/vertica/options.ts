@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { mustBe, restartTrigger } from "../options";
+import { mustBeError, restartTriggerSchema } from "../options";
 
 /** Patterns of the configuration parameters that users may not set, each with its error message. */
 const forbiddenParameters: [RegExp, string][] = [
@@ -23,25 +23,30 @@ const parameters = z.record(
     .refine((name) => forbiddenReason(name) === undefined, { error: ({ input }) => forbiddenReason(String(input)) }),
   z.union(
     [z.string().regex(/^[^\n\t]*$/), z.number().int()],
-    mustBe("an integer or a single-line string (use 1 for true)"),
+    mustBeError("an integer or a single-line string (use 1 for true)"),
   ),
-  mustBe("an object keyed by configuration parameter name"),
+  mustBeError("an object keyed by configuration parameter name"),
 );
 
-const releaseError = mustBe('the package release as printed by `dpkg-deb --field FILE Version`, such as "24.4.0-0"');
-const locationError = mustBe("the path of a .deb on the image, or its http(s) URL");
+const releaseError = mustBeError(
+  'the package release as printed by `dpkg-deb --field FILE Version`, such as "24.4.0-0"',
+);
+const locationError = mustBeError("the path of a .deb on the image, or its http(s) URL");
 
-export const options = z.strictObject({
-  restartTrigger,
+export const optionsSchema = z.strictObject({
+  restartTrigger: restartTriggerSchema,
   version: z.string(releaseError).regex(/^\d+\.\d+\.\d+-\d+$/, releaseError),
   deb: z.string(locationError).regex(/^(\/|https?:\/\/)[^\s$%]\S*$/, locationError),
   sha256: z
     .string()
-    .regex(/^[0-9a-f]{64}$/, mustBe("the 64 hex digits that `sha256sum` prints for the .deb"))
+    .regex(/^[0-9a-f]{64}$/, mustBeError("the 64 hex digits that `sha256sum` prints for the .deb"))
     .optional(),
-  license: z.string(mustBe("the text of a licence file")).min(1, mustBe("the text of a licence file")).optional(),
-  kSafety: z.literal([0, 1, 2], mustBe("0, 1 or 2")),
+  license: z
+    .string(mustBeError("the text of a licence file"))
+    .min(1, mustBeError("the text of a licence file"))
+    .optional(),
+  kSafety: z.literal([0, 1, 2], mustBeError("0, 1 or 2")),
   configuration: parameters.default({}),
-  memberConfiguration: z.record(z.string(), parameters, mustBe("an object keyed by member name")).default({}),
+  memberConfiguration: z.record(z.string(), parameters, mustBeError("an object keyed by member name")).default({}),
 });
-export type Options = z.infer<typeof options>;
+export type Options = z.infer<typeof optionsSchema>;

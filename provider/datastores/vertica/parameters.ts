@@ -1,10 +1,10 @@
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { findRespondingNode } from "./gates";
-import { secretDigest, readNote, writeNoteOnAllMembers } from "./volumeNotes";
+import { secretDigest, readVolumeMetadata, writeMetadataToAllVolumes } from "./volumeNotes";
 import type { Options } from "./options";
 import { databaseName, adminUser, configDirectory, type VerticaContext } from "./layout";
-import { admintoolsCommand, runTool } from "./tools";
+import { admintoolsCommand, runAdminTool } from "./tools";
 import { runQueries, executeStatements, sqlLiteral } from "./vsql";
 
 /**
@@ -58,12 +58,15 @@ export async function hasDesiredLicenseAndParameters(
 ): Promise<boolean> {
   const { options } = cluster.spec;
   if (describeDifferences(options, guest.name, rows).length > 0) return false;
-  return (await readNote(guest, "parameters")) === parameterNoteLines(options).join("\n") && isLicensed(cluster, guest);
+  return (
+    (await readVolumeMetadata(guest, "parameters")) === parameterNoteLines(options).join("\n") &&
+    isLicensed(cluster, guest)
+  );
 }
 
 async function isLicensed(cluster: VerticaContext, guest: Guest): Promise<boolean> {
   const { license } = cluster.spec.options;
-  return license === undefined || (await readNote(guest, "license")) === secretDigest(cluster, license);
+  return license === undefined || (await readVolumeMetadata(guest, "license")) === secretDigest(cluster, license);
 }
 
 /**
@@ -85,7 +88,7 @@ export async function applyLicenseAndParameters(cluster: VerticaContext): Promis
   const { options } = cluster.spec;
   const { guest, nodes } = await findRespondingNode(cluster);
   if (!(await isLicensed(cluster, guest))) {
-    await writeNoteOnAllMembers(cluster, "license", "");
+    await writeMetadataToAllVolumes(cluster, "license", "");
     const commandLine = admintoolsCommand(
       "upgrade_license_key",
       "-d",
@@ -93,13 +96,15 @@ export async function applyLicenseAndParameters(cluster: VerticaContext): Promis
       "-l",
       await writeLicense(cluster, guest),
     );
-    await runTool(guest, "install the licence", commandLine);
+    await runAdminTool(guest, "install the licence", commandLine);
   }
   if (options.license !== undefined)
-    await writeNoteOnAllMembers(cluster, "license", secretDigest(cluster, options.license));
+    await writeMetadataToAllVolumes(cluster, "license", secretDigest(cluster, options.license));
 
   const guests = await Promise.all(cluster.spec.members.map(({ name }) => cluster.guest(name)));
-  const recorded = (await Promise.all(guests.map((each) => readNote(each, "parameters")))).join("\n").split("\n");
+  const recorded = (await Promise.all(guests.map((each) => readVolumeMetadata(each, "parameters"))))
+    .join("\n")
+    .split("\n");
   const lines = parameterNoteLines(options);
   const removed = [...new Set(recorded)].filter((line) => line !== "" && !lines.includes(line));
   const { known } = await runQueries(guest, { known: parametersQuery });
@@ -109,7 +114,7 @@ export async function applyLicenseAndParameters(cluster: VerticaContext): Promis
     return member in nodes ? [`ALTER NODE ${nodes[member]!.id} ${change}`] : [];
   };
   // Record the parameters before setting them, so that an interrupted run leaves none untracked.
-  await writeNoteOnAllMembers(cluster, "parameters", [...removed, ...lines].join("\n"));
+  await writeMetadataToAllVolumes(cluster, "parameters", [...removed, ...lines].join("\n"));
   await executeStatements(guest, [
     ...removed
       .map((line) => line.split(":"))
@@ -118,7 +123,7 @@ export async function applyLicenseAndParameters(cluster: VerticaContext): Promis
       alter(member, `SET ${name} = ${typeof value === "number" ? value : sqlLiteral(value)}`),
     ),
   ]);
-  await writeNoteOnAllMembers(cluster, "parameters", lines.join("\n"));
+  await writeMetadataToAllVolumes(cluster, "parameters", lines.join("\n"));
   await verifyReportedValues(
     options,
     guests.filter(({ name }) => nodes[name]?.state === "UP"),

@@ -1,31 +1,31 @@
-import { namesOf, namesWhere } from "../../member/status";
-import { membershipOf } from "../../member/membership";
+import { namesFromStatuses, memberNamesWhere } from "../../member/status";
+import { groupMembersForPlanning } from "../../member/membership";
 import {
-  stepsWithoutMembers,
-  offlineServerSteps,
+  buildPlaceholderSteps,
+  offlineResizeOrRebuildSteps,
   sequentialSteps,
   parallelSteps,
-  pendingChangeNote,
+  stepNoteForPendingChange,
   type Step,
 } from "../../planning/step";
 import { planShutdown } from "../../planning/shutdown";
-import { noServerChanges, type Desired } from "../../planning/spec";
-import { defaultAuthorities } from "../../security/authorities";
-import { model } from "./model";
-import { planRestarts, outageSteps } from "./restarts";
+import { noServerChanges, type DesiredClusterState } from "../../planning/spec";
+import { defaultCaNames } from "../../security/authorities";
+import { memberStatusModel } from "./model";
+import { planRestarts, planDatabaseShutdown } from "./restarts";
 import {
   clusterHosts,
-  isHeldStopped,
+  isDatabaseStoppedOnPurpose,
   databaseNodes,
   membersWithOutdatedRelease,
-  checkSafety,
+  checkSafetyRules,
   type PlanInput,
 } from "./rules";
 import {
   reachableMembers,
   describeMembers,
   holdsData,
-  isBootstrapped,
+  isDatabaseCreated,
   runningMembers,
   type Status,
   type RunningStatus,
@@ -68,11 +68,14 @@ export type Action =
   | "verify";
 
 /** Returns the steps that turn the observed cluster into a database on the desired members. It has no side effects. */
-export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
-  const membership = { ...membershipOf(desired, observed, model.afterServerReplaced), wanted: desired };
+export function planClusterChanges(desired: DesiredClusterState, observed: Record<string, Status>): Step<Action>[] {
+  const membership = {
+    ...groupMembersForPlanning(desired, observed, memberStatusModel.afterServerReplaced),
+    wanted: desired,
+  };
   const { counted } = membership;
   // While a tool is running or a node is starting, the observed state is too unstable to plan from.
-  const unsettled = namesWhere(reachableMembers(counted), ({ is, busy }) => busy === true || is === "starting");
+  const unsettled = memberNamesWhere(reachableMembers(counted), ({ is, busy }) => busy === true || is === "starting");
   if (unsettled.length > 0) return [...parallelSteps("wait", unsettled), ...placeholderSteps(membership)];
   if (desired.state === "stopped") {
     const isIn = ({ is }: Status) => is === "up";
@@ -84,9 +87,9 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
       inOrder: (all) => [all],
     });
   }
-  const refusal = checkSafety(membership);
+  const refusal = checkSafetyRules(membership);
   if (refusal) throw refusal;
-  if (!isBootstrapped(counted)) return planCreation(membership);
+  if (!isDatabaseCreated(counted)) return planCreation(membership);
   const [up] = runningMembers(counted);
   return up ? planChanges(membership, up) : planDatabaseStart(membership);
 }
@@ -99,10 +102,12 @@ function placeholderSteps(membership: PlanInput): Step<Action>[] {
   const { wanted: desired, staying, leaving, counted } = membership;
   const { pending = noServerChanges } = desired;
   const isRunning = (name: string) => runningMembers(staying).some(([other]) => other === name);
-  return stepsWithoutMembers({
+  return buildPlaceholderSteps({
     verify: true,
-    bootstrap: !isBootstrapped(counted),
-    hold: desired.state === "stopped" || (!isHeldStopped(counted) && membersWithOutdatedRelease(membership).length > 0),
+    bootstrap: !isDatabaseCreated(counted),
+    hold:
+      desired.state === "stopped" ||
+      (!isDatabaseStoppedOnPurpose(counted) && membersWithOutdatedRelease(membership).length > 0),
     clean: reachableMembers(staying).some(([, { left }]) => left),
     restart: runningMembers(staying).some(([, { current, settings }]) => !current || settings !== undefined),
     resize: Object.keys(pending.resize).some(isRunning),
@@ -126,31 +131,31 @@ function planHostPreparation(membership: PlanInput, upgraded: string[], toClean:
   const reachable = reachableMembers(counted).filter(
     ([name, status]) => desired.members.includes(name) || hosts.includes(name) || holdsData(status),
   );
-  const toInstall = namesWhere(
+  const toInstall = memberNamesWhere(
     reachable,
     ({ installed, unheld }, name) => !installed || !!unheld || upgraded.includes(name),
   );
   const isEnrolled = ({ enrolled, hosts: known = [] }: (typeof reachable)[number][1], name: string) =>
     enrolled && known.includes(name) && ![...upgraded, ...toClean].includes(name);
   return [
-    ...offlineServerSteps("rebuild", down.toRebuild, pending.rebuild),
-    ...offlineServerSteps("resize", down.toResize, pending.resize),
+    ...offlineResizeOrRebuildSteps("rebuild", down.toRebuild, pending.rebuild),
+    ...offlineResizeOrRebuildSteps("resize", down.toResize, pending.resize),
     ...parallelSteps("install", toInstall).map((step) => ({
       ...step,
       ...(upgraded.length > 0 && { note: desired.version }),
     })),
     ...parallelSteps(
       "mount",
-      namesWhere(reachable, ({ mounted }) => !mounted),
-    ).map((step) => ({ ...step, ...pendingChangeNote("volume", counted) })),
+      memberNamesWhere(reachable, ({ mounted }) => !mounted),
+    ).map((step) => ({ ...step, ...stepNoteForPendingChange("volume", counted) })),
     ...parallelSteps(
       "configure",
-      namesWhere(reachable, ({ configured }) => !configured),
+      memberNamesWhere(reachable, ({ configured }) => !configured),
     ),
     ...parallelSteps("clean", toClean),
     ...parallelSteps(
       "enrol",
-      namesWhere(reachable, (status, name) => !isEnrolled(status, name)),
+      memberNamesWhere(reachable, (status, name) => !isEnrolled(status, name)),
     ),
   ];
 }
@@ -159,7 +164,7 @@ function planHostPreparation(membership: PlanInput, upgraded: string[], toClean:
  * Returns the members that were removed from the cluster earlier and are now being added back with their old volumes.
  */
 const returningMembers = ({ staying }: PlanInput): string[] =>
-  namesWhere(reachableMembers(staying), ({ left }) => left);
+  memberNamesWhere(reachableMembers(staying), ({ left }) => left);
 
 /**
  * Plans the creation of the database. A partial database from an interrupted run is moved aside, which is safe because
@@ -174,7 +179,7 @@ function planCreation(membership: PlanInput): Step<Action>[] {
     { do: "secure", on: members.slice(0, 1) },
     ...sequentialSteps(
       "leave",
-      namesOf(membership.leaving).filter((name) => hosts.includes(name)),
+      namesFromStatuses(membership.leaving).filter((name) => hosts.includes(name)),
     ),
     { do: "verify", on: members },
   ];
@@ -187,14 +192,14 @@ function planCreation(membership: PlanInput): Step<Action>[] {
 function planDatabaseStart(membership: PlanInput): Step<Action>[] {
   const { wanted: desired, counted } = membership;
   const nodes = databaseNodes(counted);
-  const on = namesWhere(counted, (status, name) => nodes.includes(name) && holdsData(status));
+  const on = memberNamesWhere(counted, (status, name) => nodes.includes(name) && holdsData(status));
   const outdated = membersWithOutdatedRelease(membership);
   const start: Step<Action> =
-    desired.recovery && !isHeldStopped(counted)
+    desired.recovery && !isDatabaseStoppedOnPurpose(counted)
       ? { do: "recover", on, note: "only if a normal start fails; discards commits after the last good epoch" }
       : { do: "start", on, argument: "all" };
   // An upgrade needs a clean shutdown first. Skip host preparation here, because it would install the new release.
-  if (outdated.length > 0 && !isHeldStopped(counted)) return [start, ...placeholderSteps(membership)];
+  if (outdated.length > 0 && !isDatabaseStoppedOnPurpose(counted)) return [start, ...placeholderSteps(membership)];
   return [
     ...planHostPreparation(membership, outdated, returningMembers(membership)),
     start,
@@ -214,14 +219,14 @@ function planChanges(membership: PlanInput, [runningMember, view]: [string, Runn
   if (partlyRemoved.length > 0)
     return [
       ...sequentialSteps("leave", partlyRemoved).map((step) => ({ ...step, note: "rejoins afterwards" })),
-      ...stepsWithoutMembers({ clean: true, verify: true }),
+      ...buildPlaceholderSteps({ clean: true, verify: true }),
     ];
 
-  const toClean = namesWhere(
+  const toClean = memberNamesWhere(
     reachableMembers(staying),
     (status, name) => joining.includes(name) && (status.hasHadData || holdsData(status)),
   );
-  const lost = namesWhere(counted, (status, name) => nodes.includes(name) && !holdsData(status));
+  const lost = memberNamesWhere(counted, (status, name) => nodes.includes(name) && !holdsData(status));
   const kSafety = view.kSafety?.is ?? (nodes.length < 3 ? 0 : 1);
   // New nodes immediately need a certificate that covers their addresses. Nodes that are being removed must stay in the
   // certificate for as long as they serve clients.
@@ -229,7 +234,7 @@ function planChanges(membership: PlanInput, [runningMember, view]: [string, Runn
   const isAnyLeaving = nodes.some((name) => !desired.members.includes(name));
   const secure = parallelSteps("secure", desired.members.slice(0, 1)).map((step) => ({
     ...step,
-    ...pendingChangeNote("passwords", counted),
+    ...stepNoteForPendingChange("passwords", counted),
   }));
   const steps = [
     ...planPreparationAndStart(membership, nodes, toClean),
@@ -246,21 +251,24 @@ function planChanges(membership: PlanInput, [runningMember, view]: [string, Runn
 
 const needsSecureStep = ({ wanted: desired, staying }: PlanInput): boolean =>
   runningMembers(staying).some(
-    ([, { secured, authorities = defaultAuthorities }]) =>
-      !secured || authorities.join() !== (desired.authorities ?? defaultAuthorities).join(),
+    ([, { secured, authorities = defaultCaNames }]) =>
+      !secured || authorities.join() !== (desired.authorities ?? defaultCaNames).join(),
   );
 
 /** Plans host preparation and the start of nodes that are down. A new release is installed on all nodes at once. */
 function planPreparationAndStart(membership: PlanInput, nodes: string[], toClean: string[]): Step<Action>[] {
   const { wanted: desired, counted } = membership;
-  const down = namesWhere(counted, (status, name) => nodes.includes(name) && status.is === "down" && holdsData(status));
+  const down = memberNamesWhere(
+    counted,
+    (status, name) => nodes.includes(name) && status.is === "down" && holdsData(status),
+  );
   const outdated = membersWithOutdatedRelease(membership);
   if (!outdated.some((name) => nodes.includes(name)))
     return [...planHostPreparation(membership, outdated, toClean), ...parallelSteps("start", down)];
   return [
     ...parallelSteps("start", down),
     ...parallelSteps("fetch", outdated),
-    ...outageSteps(nodes, `all nodes have ${desired.version}`),
+    ...planDatabaseShutdown(nodes, `all nodes have ${desired.version}`),
     ...planHostPreparation(membership, outdated, toClean),
     { do: "start", on: nodes, argument: "all" },
   ];
@@ -274,12 +282,12 @@ function planGrowth(
 ): Step<Action>[] {
   const on = [runningMember];
   const isAnyNew = joining.length + lost.length > 0;
-  const toRebalance = namesWhere(
+  const toRebalance = memberNamesWhere(
     reachableMembers(staying),
     ({ hasHadData }, name) => !hasHadData || joining.includes(name) || view.ephemeral.includes(name),
   );
   const needsTuneStep = runningMembers(staying).some(([, { tuned }]) => !tuned);
-  const tune: Step<Action> = { do: "tune", on, ...pendingChangeNote("settings", counted) };
+  const tune: Step<Action> = { do: "tune", on, ...stepNoteForPendingChange("settings", counted) };
   return [
     needsTuneStep && tune,
     ...sequentialSteps("join", joining),
@@ -295,7 +303,7 @@ function planGrowth(
 function planShrink(membership: PlanInput, [runningMember, view]: [string, RunningStatus]): Step<Action>[] {
   const { wanted: desired, leaving } = membership;
   const hosts = clusterHosts(membership.counted);
-  const leavers = namesOf(leaving).filter((name) => name in view.nodes || hosts.includes(name));
+  const leavers = namesFromStatuses(leaving).filter((name) => name in view.nodes || hosts.includes(name));
   const { is = 0, wanted: to = is } = view.kSafety ?? {};
   const protect = (isNeeded: boolean, on: string): Step<Action>[] =>
     isNeeded ? [{ do: "protect", on: [on], note: `K-safety from ${is} to ${to}` }] : [];
@@ -311,7 +319,7 @@ function planShrink(membership: PlanInput, [runningMember, view]: [string, Runni
 }
 
 /** Returns the maximum number of members that may be unavailable at once, and the reason for that limit. */
-export const disruptionLimit = (): { most: number; because: string } => ({
+export const maxUnavailableMembers = (): { most: number; because: string } => ({
   most: 1,
   because: "the database stops if a node and its buddy are both down",
 });

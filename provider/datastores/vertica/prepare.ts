@@ -1,6 +1,6 @@
 import { dirname } from "node:path/posix";
 import { Refused } from "../../errors";
-import { aptGetCommand, waitForApt, aptError, runAptScript } from "../../guest/apt";
+import { aptGetCommand, waitForApt, buildAptFailureError, runAptScript } from "../../guest/apt";
 import { installStartGuard } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
 import {
@@ -21,9 +21,9 @@ import {
   adminUser,
   debFile,
   configDirectory,
-  recordRunningOptionsScript,
-  optionsFile,
-  renderOptionsFile,
+  recordRestartTriggerScript,
+  restartTriggerFile,
+  renderRestartTriggerFile,
   systemdUnit,
   type VerticaContext,
 } from "./layout";
@@ -47,7 +47,7 @@ async function findPackageMismatch(guest: Guest, { version, sha256 }: Options): 
 }
 
 /** Downloads or copies the user's .deb on a member. Refuses a file that does not match the arguments. */
-export const fetchPackage: ActionHandler = async (cluster, { name }) => {
+export const fetchVerticaPackage: ActionHandler = async (cluster, { name }) => {
   const { options } = cluster.spec;
   const guest = await cluster.guest(name);
   await waitForApt(guest, aptTimeoutSeconds);
@@ -68,7 +68,7 @@ export const fetchPackage: ActionHandler = async (cluster, { name }) => {
   );
 };
 
-export const install: ActionHandler = async (cluster, member, step) => {
+export const installVertica: ActionHandler = async (cluster, member, step) => {
   const { version } = cluster.spec.options;
   const guest = await cluster.guest(member.name);
   await excludeFromUnattendedUpgrades(guest, ["vertica"]);
@@ -76,21 +76,21 @@ export const install: ActionHandler = async (cluster, member, step) => {
   await guest.run(
     sh`id ${adminUser} >/dev/null 2>&1 || useradd --create-home --user-group --shell /bin/bash --password '*' ${adminUser}`,
   );
-  const preStartCommand = `/bin/sh -c "${recordRunningOptionsScript}"`;
+  const preStartCommand = `/bin/sh -c "${recordRestartTriggerScript}"`;
   await installStartGuard(guest, systemdUnit, {
     server: "vertica",
     user: adminUser,
-    configured: optionsFile,
+    configured: restartTriggerFile,
     data: `${dataDirectoryName}/${databaseName}`,
     first: preStartCommand,
   });
   await installPackages(guest, ["xfsprogs"]);
-  await fetchPackage(cluster, member, step);
+  await fetchVerticaPackage(cluster, member, step);
   const isInstalled = async () => (await readInstalledVersion(guest, "vertica")).trim() === version;
   if (!(await isInstalled())) {
     const script = sh`\ndpkg --configure -a; fetch 120 ${aptGetCommand} update && ${aptGetCommand} install --allow-change-held-packages --allow-downgrades ${debFile}`;
     await runAptScript(guest, script, aptTimeoutSeconds);
-    if (!(await isInstalled())) throw await aptError(guest, "install", ["vertica"]);
+    if (!(await isInstalled())) throw await buildAptFailureError(guest, "install", ["vertica"]);
   }
   await holdPackages(guest, ["vertica"]);
 };
@@ -99,9 +99,9 @@ export const install: ActionHandler = async (cluster, member, step) => {
 export const createDataDirectory = (guest: Guest): Promise<string> =>
   guest.run(sh`[ -d ${dataPath} ] || install -d -o ${adminUser} -g ${adminUser} -m 750 ${dataPath}`);
 
-export const configure: ActionHandler = async (cluster, { name }) => {
+export const configureMember: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
   await createDataDirectory(guest);
   await guest.run(sh`mkdir -p ${configDirectory}`);
-  await guest.write(optionsFile, renderOptionsFile(cluster.spec.options));
+  await guest.write(restartTriggerFile, renderRestartTriggerFile(cluster.spec.options));
 };

@@ -2,9 +2,9 @@ import { errorMessage } from "../../errors";
 import type { Guest } from "../../guest/guest";
 import { readInstalledVersion } from "../../guest/packages";
 import { sh } from "../../guest/shell";
-import { reportIfHeldStopped } from "../../member/report";
+import { statusRowIfKeptStopped } from "../../member/report";
 import type { Member } from "../../planning/spec";
-import type { StdinCommand, MemberReport } from "../datastore";
+import type { StdinCommand, MemberStatusRow } from "../datastore";
 import { queryNodes, isVerticaRunning } from "./gates";
 import { databasePath, type VerticaContext } from "./layout";
 import { vsqlCommand } from "./vsql";
@@ -12,11 +12,15 @@ import { vsqlCommand } from "./vsql";
 const shownBy = `sh -c 'tail -n 50 ${databasePath}/*_catalog/vertica.log'`;
 
 /** Returns a member's row for the `status` command, as reported by its own node. */
-export async function report(cluster: VerticaContext, { name }: Member): Promise<MemberReport> {
+export async function reportMemberStatus(cluster: VerticaContext, { name }: Member): Promise<MemberStatusRow> {
   const guest = await cluster.guest(name);
   const version = (await readInstalledVersion(guest, "vertica")).trim() || undefined;
   if (!(await isVerticaRunning(guest))) {
-    const held = await reportIfHeldStopped(guest, { unit: "inactive", server: "Vertica", wanted: cluster.spec.state });
+    const held = await statusRowIfKeptStopped(guest, {
+      unit: "inactive",
+      server: "Vertica",
+      wanted: cluster.spec.state,
+    });
     return {
       role: "down",
       state: "DOWN",
@@ -45,4 +49,4 @@ export const runSqlCommand = (_: VerticaContext, guest: Guest, args: string[]): 
   guest.run(clientCommand, `${args.join(" ").replace(/;?\s*$/, "")};\n`);
 
 /** Returns the client command that runs SQL from standard input and stops at the first error. */
-export const stdinCommand = (): Promise<StdinCommand> => Promise.resolve({ command: clientCommand });
+export const sqlStdinCommand = (): Promise<StdinCommand> => Promise.resolve({ command: clientCommand });

@@ -1,5 +1,5 @@
-import { namesWhere } from "../../member/status";
-import { offlineServerSteps, parallelSteps, type Step } from "../../planning/step";
+import { memberNamesWhere } from "../../member/status";
+import { offlineResizeOrRebuildSteps, parallelSteps, type Step } from "../../planning/step";
 import { noServerChanges, type PendingServerChanges } from "../../planning/spec";
 import type { PlanInput } from "./rules";
 import { runningMembers } from "./status";
@@ -7,7 +7,7 @@ import { runningMembers } from "./status";
 type RestartAction = "restart" | "resize" | "rebuild" | "install" | "mount" | "configure" | "enrol" | "start" | "hold";
 
 /** Returns the step that shuts down the whole database. The preview describes it as "down until <until>". */
-export const outageSteps = (nodes: string[], until: string): Step<"hold">[] => [
+export const planDatabaseShutdown = (nodes: string[], until: string): Step<"hold">[] => [
   { do: "hold", on: nodes, note: `outage: the database is down until ${until}` },
 ];
 
@@ -26,11 +26,14 @@ export function planRestarts(
 ): Step<RestartAction>[] {
   const { pending = noServerChanges } = desired;
   const running = runningMembers(staying);
-  const mustRestart = namesWhere(
+  const mustRestart = memberNamesWhere(
     running,
     ({ current }, name) => !current || name in pending.resize || name in pending.rebuild,
   );
-  const mayRestart = namesWhere(running, ({ settings }, name) => mustRestart.includes(name) || settings !== undefined);
+  const mayRestart = memberNamesWhere(
+    running,
+    ({ settings }, name) => mustRestart.includes(name) || settings !== undefined,
+  );
   if (mayRestart.length === 0) return [];
   const condition = "only if a parameter needs a restart";
   if (kSafety > 0)
@@ -41,12 +44,12 @@ export function planRestarts(
     mayRestart.filter((name) => name in changes),
   );
   return [
-    ...outageSteps(
+    ...planDatabaseShutdown(
       nodes,
       mustRestart.length > 0 ? "all nodes have restarted" : `all nodes have restarted, ${condition}`,
     ),
-    ...offlineServerSteps("rebuild", rebuilt!, pending.rebuild),
-    ...offlineServerSteps("resize", resized!, pending.resize),
+    ...offlineResizeOrRebuildSteps("rebuild", rebuilt!, pending.rebuild),
+    ...offlineResizeOrRebuildSteps("resize", resized!, pending.resize),
     ...stepsAfterRebuild(rebuilt!),
     { do: "start", on: nodes, argument: "all" },
   ];
@@ -58,7 +61,7 @@ function planNodeRestart(name: string, { resize, rebuild }: PendingServerChanges
   if (!(name in rebuild)) return [name in resize ? { do: "resize", on, note: resize[name] } : { do: "restart", on }];
   return [
     { do: "rebuild", on, note: rebuild[name] },
-    ...offlineServerSteps("resize", name in resize ? on : [], resize),
+    ...offlineResizeOrRebuildSteps("resize", name in resize ? on : [], resize),
     ...stepsAfterRebuild(on),
     { do: "start", on },
   ];

@@ -1,29 +1,29 @@
 import { Refused } from "../../errors";
 import {
-  checkAllMembersObserved,
+  checkAllMemberStatesKnown,
   firstRefusal,
   checkNoDataMissing,
-  checkNoForeignVolume,
-  checkOthersAreServing,
+  checkNoUnrecognizedVolume,
+  checkOtherMembersAreServing,
   type SafetyRule,
 } from "../../member/rules";
-import { namesOf, namesWhere } from "../../member/status";
+import { namesFromStatuses, memberNamesWhere } from "../../member/status";
 import type { Membership } from "../../member/membership";
-import type { Desired } from "../../planning/spec";
+import type { DesiredClusterState } from "../../planning/spec";
 import { isOlderVersion } from "../../planning/versions";
 import { nextMajorVersion, majorVersionOf } from "./upgradePaths";
 import {
   reachableMembers,
   describeMembers,
   holdsData,
-  isBootstrapped,
+  isDatabaseCreated,
   runningMembers,
   type HostStatus,
   type Status,
   type Statuses,
 } from "./status";
 
-export type PlanInput = Membership<Status> & { wanted: Desired };
+export type PlanInput = Membership<Status> & { wanted: DesiredClusterState };
 
 /** Returns the statuses of the members whose admintools.conf is up to date. This excludes members that were removed. */
 const statusesWithCurrentConf = (statuses: Statuses): HostStatus[] =>
@@ -40,18 +40,18 @@ export function databaseNodes(statuses: Statuses): string[] {
   const [up] = runningMembers(statuses);
   if (up) return Object.keys(up[1].nodes);
   const listed = statusesWithCurrentConf(statuses).flatMap((conf) => conf.listed ?? []);
-  return listed.length > 0 ? [...new Set(listed)] : namesWhere(statuses, holdsData);
+  return listed.length > 0 ? [...new Set(listed)] : memberNamesWhere(statuses, holdsData);
 }
 
 /** Returns the members whose installed release differs from the desired one. */
 export const membersWithOutdatedRelease = ({ wanted: { version }, counted }: PlanInput): string[] =>
-  namesWhere(
+  memberNamesWhere(
     reachableMembers(counted),
     ({ release }) => version !== undefined && release !== undefined && release !== version,
   );
 
 /** Checks whether the database is stopped on purpose, after a clean shutdown by this package. */
-export const isHeldStopped = (statuses: Statuses): boolean =>
+export const isDatabaseStoppedOnPurpose = (statuses: Statuses): boolean =>
   runningMembers(statuses).length === 0 && reachableMembers(statuses).some(([, { held }]) => held);
 
 const noHostIsForgotten: SafetyRule<PlanInput> = ({ forgotten, counted }) => {
@@ -69,7 +69,7 @@ const noHostIsForgotten: SafetyRule<PlanInput> = ({ forgotten, counted }) => {
 };
 
 const noUnmanagedNodes: SafetyRule<PlanInput> = ({ counted }) => {
-  const unmanaged = databaseNodes(counted).filter((name) => !namesOf(counted).includes(name));
+  const unmanaged = databaseNodes(counted).filter((name) => !namesFromStatuses(counted).includes(name));
   return (
     unmanaged.length > 0 &&
     new Refused(
@@ -82,9 +82,9 @@ const noUnmanagedNodes: SafetyRule<PlanInput> = ({ counted }) => {
 
 const majorityHasData: SafetyRule<PlanInput> = ({ counted }) => {
   const nodes = databaseNodes(counted);
-  const holders = namesWhere(counted, (status, name) => nodes.includes(name) && holdsData(status));
+  const holders = memberNamesWhere(counted, (status, name) => nodes.includes(name) && holdsData(status));
   return (
-    isBootstrapped(counted) &&
+    isDatabaseCreated(counted) &&
     runningMembers(counted).length === 0 &&
     holders.length <= nodes.length / 2 &&
     new Refused(
@@ -98,11 +98,11 @@ const majorityHasData: SafetyRule<PlanInput> = ({ counted }) => {
 const replacedNodeHasBuddy: SafetyRule<PlanInput> = ({ wanted: { replace = [] }, counted }) => {
   if (replace.length === 0) return undefined;
   const nodes = databaseNodes(counted);
-  const nodesNotUp = namesWhere(
+  const nodesNotUp = memberNamesWhere(
     counted,
     ({ is }, name) => is !== "up" && nodes.includes(name) && !replace.includes(name),
   );
-  if (nodesNotUp.length > 0) return checkOthersAreServing(nodesNotUp, describeMembers(counted));
+  if (nodesNotUp.length > 0) return checkOtherMembersAreServing(nodesNotUp, describeMembers(counted));
   return (
     (nodes.length < 3 || runningMembers(counted).some(([, { kSafety }]) => kSafety?.is === 0)) &&
     new Refused(
@@ -135,10 +135,14 @@ const upgradePathIsSupported: SafetyRule<PlanInput> = ({ wanted: { version }, co
  */
 const allNodesReadyForUpgrade: SafetyRule<PlanInput> = (membership) => {
   const { counted } = membership;
-  if (membersWithOutdatedRelease(membership).length === 0 || isHeldStopped(counted) || !isBootstrapped(counted))
+  if (
+    membersWithOutdatedRelease(membership).length === 0 ||
+    isDatabaseStoppedOnPurpose(counted) ||
+    !isDatabaseCreated(counted)
+  )
     return undefined;
   const nodes = databaseNodes(counted);
-  const unready = namesWhere(
+  const unready = memberNamesWhere(
     reachableMembers(counted),
     (status, name) => nodes.includes(name) && !(status.installed && status.enrolled && holdsData(status)),
   );
@@ -153,9 +157,10 @@ const allNodesReadyForUpgrade: SafetyRule<PlanInput> = (membership) => {
 };
 
 const rules: SafetyRule<PlanInput>[] = [
-  (membership) => checkAllMembersObserved(membership, describeMembers),
-  ({ counted }) => checkNoForeignVolume(counted, describeMembers),
-  (membership) => checkNoDataMissing(membership, describeMembers, namesOf(runningMembers(membership.counted))),
+  (membership) => checkAllMemberStatesKnown(membership, describeMembers),
+  ({ counted }) => checkNoUnrecognizedVolume(counted, describeMembers),
+  (membership) =>
+    checkNoDataMissing(membership, describeMembers, namesFromStatuses(runningMembers(membership.counted))),
   noHostIsForgotten,
   noUnmanagedNodes,
   majorityHasData,
@@ -165,10 +170,10 @@ const rules: SafetyRule<PlanInput>[] = [
 ];
 
 /** Checks whether it is safe to change the cluster. Returns the error of the first rule that fails, or undefined. */
-export const checkSafety = (membership: PlanInput): Refused | undefined => firstRefusal(rules, membership);
+export const checkSafetyRules = (membership: PlanInput): Refused | undefined => firstRefusal(rules, membership);
 
 /** The sizes, in bytes, that decide whether a rebalance fits on the members' volumes. */
-export interface RebalanceSpace {
+export interface RebalanceDiskSpace {
   /** The size of all tables after the rebalance, including all copies. */
   total: number;
   /** The size of the largest table after the rebalance, including all copies. */
@@ -183,7 +188,7 @@ const formatGib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(2)} Gi
  * Returns a refusal if a member has too little free space for a rebalance. Each member needs space for the rows that it
  * gains, plus twice its share of the largest table.
  */
-export function checkRebalanceSpace({ total, largest, members }: RebalanceSpace): Refused | undefined {
+export function checkRebalanceSpace({ total, largest, members }: RebalanceDiskSpace): Refused | undefined {
   const count = Object.keys(members).length;
   const requiredSpace = (held: number) => Math.max(0, total / count - held) + (2 * largest) / count;
   const lackingSpace = Object.entries(members).filter(([, { held, free }]) => free < requiredSpace(held));

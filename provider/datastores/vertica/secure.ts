@@ -3,7 +3,7 @@ import type { Guest } from "../../guest/guest";
 import { trustBundleOf, listAuthorities, certificateChecksum } from "../../security/bundle";
 import { newSharedLeafCertificate } from "../../security/certificates";
 import { findRespondingNode } from "./gates";
-import { secretDigest, readNote, writeNoteOnAllMembers } from "./volumeNotes";
+import { secretDigest, readVolumeMetadata, writeMetadataToAllVolumes } from "./volumeNotes";
 import { adminUser, type VerticaContext } from "./layout";
 import { runQueries, executeStatements, sqlLiteral } from "./vsql";
 
@@ -56,12 +56,16 @@ function hasDesiredCertificate(cluster: VerticaContext, { tls, certificates }: S
 }
 
 /** Returns whether the password, the authentication records and the certificate are up to date. */
-export async function isSecured(cluster: VerticaContext, guest: Guest, rows: SecurityRows): Promise<boolean> {
+export async function areSecuritySettingsApplied(
+  cluster: VerticaContext,
+  guest: Guest,
+  rows: SecurityRows,
+): Promise<boolean> {
   const hasRecords = Object.keys(authenticationRecords).every((name) => rows.records.flat().includes(name));
   return (
     hasRecords &&
     hasDesiredCertificate(cluster, rows) &&
-    (await readNote(guest, "password")) === secretDigest(cluster, cluster.passwords[0])
+    (await readVolumeMetadata(guest, "password")) === secretDigest(cluster, cluster.passwords[0])
   );
 }
 
@@ -72,9 +76,9 @@ export async function applySecuritySettings(cluster: VerticaContext): Promise<vo
   if (!hasDesiredCertificate(cluster, rows)) await executeStatements(guest, await certificateStatements(cluster, rows));
   const [password] = cluster.passwords;
   const digest = secretDigest(cluster, password);
-  const isPasswordSet = (await readNote(guest, "password")) === digest;
+  const isPasswordSet = (await readVolumeMetadata(guest, "password")) === digest;
   // Clear the note first, so that an interrupted run does not leave the digest of a password that was replaced.
-  if (!isPasswordSet) await writeNoteOnAllMembers(cluster, "password", "");
+  if (!isPasswordSet) await writeMetadataToAllVolumes(cluster, "password", "");
   const missing = Object.entries(authenticationRecords).filter(([name]) => !rows.records.flat().includes(name));
   await executeStatements(guest, [
     ...missing.map(([name, { method }]) => `CREATE AUTHENTICATION ${name} METHOD ${method}`),
@@ -82,7 +86,7 @@ export async function applySecuritySettings(cluster: VerticaContext): Promise<vo
     "ALTER AUTHENTICATION datastores_local PRIORITY 1000",
   ]);
   if (!isPasswordSet) await executeStatements(guest, [`ALTER USER ${adminUser} IDENTIFIED BY ${sqlLiteral(password)}`]);
-  await writeNoteOnAllMembers(cluster, "password", digest);
+  await writeMetadataToAllVolumes(cluster, "password", digest);
 }
 
 /**

@@ -1,39 +1,39 @@
-import { eventually } from "../../eventually";
-import { claimDataScriptPath } from "../../guest/guard";
+import { waitUntil } from "../../waiting";
+import { takeDataOwnershipScriptPath } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
 import { measureVolumeIo } from "../../guest/traffic";
-import { markStopped, clearStoppedMark } from "../../guest/volume";
-import { oncePerStep } from "../../member/runContext";
+import { markMemberStopped, clearMemberStoppedMark } from "../../guest/volume";
+import { oncePerStepHandler } from "../../member/runContext";
 import type { Member } from "../../planning/spec";
-import { recoveryEvidence, readLastGoodEpoch, recoveryRefusal } from "./epoch";
+import { recoveryApprovalToken, readLastGoodEpoch, recoveryNotApprovedError } from "./epoch";
 import { waitForAllNodesUp, queryNodes, refuseIfUnsafeToStop, isVerticaRunning, findRespondingNode } from "./gates";
-import { findInitiator } from "./hosts";
-import { databaseName, recordRunningOptionsScript, type VerticaContext } from "./layout";
+import { chooseAdmintoolsHost } from "./hosts";
+import { databaseName, recordRestartTriggerScript, type VerticaContext } from "./layout";
 import type { ActionHandler } from "./prepare";
 import {
   admintoolsCommand,
-  runTool,
+  runAdminTool,
   unattendedStartFlags,
   stallTimeoutSeconds,
-  ToolFailed,
-  waitForTool,
+  AdminToolFailed,
+  waitForAdminToolToFinish,
 } from "./tools";
 
 /**
  * Prepares members for a start with `admintools`, which bypasses systemd. It clears the flag that keeps a node stopped,
  * and repeats the setup that the systemd unit does at boot.
  */
-export async function prepareForStart(cluster: VerticaContext, members: Member[]): Promise<void> {
+export async function prepareNodesForStart(cluster: VerticaContext, members: Member[]): Promise<void> {
   for (const member of members) {
     const guest = await cluster.guest(member.name);
-    await clearStoppedMark(guest, cluster.spec.owner, member);
-    await guest.run(`${claimDataScriptPath}; ${recordRunningOptionsScript}`);
+    await clearMemberStoppedMark(guest, cluster.spec.owner, member);
+    await guest.run(`${takeDataOwnershipScriptPath}; ${recordRestartTriggerScript}`);
   }
 }
 
 /** Waits until a starting node answers queries or its process exits. The wait times out only if disk activity stops. */
 const waitUntilUpOrExited = (cluster: VerticaContext, guest: Guest): Promise<void> =>
-  eventually(
+  waitUntil(
     `the node on ${guest.name} to finish starting or exit`,
     { seconds: stallTimeoutSeconds, log: guest.log, progress: () => measureVolumeIo(guest) },
     async () =>
@@ -44,9 +44,9 @@ const waitUntilUpOrExited = (cluster: VerticaContext, guest: Guest): Promise<voi
       ),
   );
 
-export const waitUntilSettled: ActionHandler = async (cluster, { name }) => {
+export const waitForToolsAndNodeStartup: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
-  await waitForTool(guest, "finish a command from an earlier run");
+  await waitForAdminToolToFinish(guest, "finish a command from an earlier run");
   await waitUntilUpOrExited(cluster, guest);
 };
 
@@ -56,7 +56,7 @@ export const waitUntilSettled: ActionHandler = async (cluster, { name }) => {
  */
 export async function startNode(cluster: VerticaContext, member: Member, extraFlags: string[] = []): Promise<void> {
   const guest = await cluster.guest(member.name);
-  await prepareForStart(cluster, [member]);
+  await prepareNodesForStart(cluster, [member]);
   // The boot sequence may be about to start the node.
   await guest.probe("timeout 50 systemctl is-system-running --wait >/dev/null || true");
   await waitUntilUpOrExited(cluster, guest);
@@ -70,7 +70,7 @@ export async function startNode(cluster: VerticaContext, member: Member, extraFl
     ...extraFlags,
     ...unattendedStartFlags,
   );
-  await runTool((await findRespondingNode(cluster)).guest, `start ${member.name}`, commandLine, () =>
+  await runAdminTool((await findRespondingNode(cluster)).guest, `start ${member.name}`, commandLine, () =>
     measureVolumeIo(guest),
   );
 }
@@ -80,29 +80,30 @@ export async function startNode(cluster: VerticaContext, member: Member, extraFl
  * its last good epoch.
  */
 export async function startDatabase(cluster: VerticaContext, members: Member[]): Promise<boolean> {
-  await prepareForStart(cluster, members);
+  await prepareNodesForStart(cluster, members);
   try {
-    await runTool(
-      (await findInitiator(cluster)).guest,
+    await runAdminTool(
+      (await chooseAdmintoolsHost(cluster)).guest,
       "start the database",
       admintoolsCommand("start_db", "-d", databaseName, ...unattendedStartFlags),
     );
     return true;
   } catch (error) {
-    if (error instanceof ToolFailed && /ASR Required|last good epoch/i.test(error.output)) return false;
+    if (error instanceof AdminToolFailed && /ASR Required|last good epoch/i.test(error.output)) return false;
     throw error;
   }
 }
 
-export const start: ActionHandler = oncePerStep(async (cluster, members, { argument }) => {
+export const startNodesOrDatabase: ActionHandler = oncePerStepHandler(async (cluster, members, { argument }) => {
   if (argument !== "all") for (const member of members) await startNode(cluster, member);
-  else if (!(await startDatabase(cluster, members))) throw recoveryRefusal(await readLastGoodEpoch(cluster, members));
+  else if (!(await startDatabase(cluster, members)))
+    throw recoveryNotApprovedError(await readLastGoodEpoch(cluster, members));
 });
 
-export const recover: ActionHandler = oncePerStep(async (cluster, members) => {
+export const recoverFromLastGoodEpoch: ActionHandler = oncePerStepHandler(async (cluster, members) => {
   if (await startDatabase(cluster, members)) return;
   const observed = await readLastGoodEpoch(cluster, members);
-  if (recoveryEvidence(observed) !== cluster.spec.recovery?.evidence) throw recoveryRefusal(observed);
+  if (recoveryApprovalToken(observed) !== cluster.spec.recovery?.evidence) throw recoveryNotApprovedError(observed);
   const commandLine = admintoolsCommand(
     "restart_db",
     "-d",
@@ -111,23 +112,27 @@ export const recover: ActionHandler = oncePerStep(async (cluster, members) => {
     String(observed.epoch),
     ...unattendedStartFlags,
   );
-  await runTool((await findInitiator(cluster)).guest, `start the database from epoch ${observed.epoch}`, commandLine);
+  await runAdminTool(
+    (await chooseAdmintoolsHost(cluster)).guest,
+    `start the database from epoch ${observed.epoch}`,
+    commandLine,
+  );
 });
 
 /** Stops all nodes together. Client sessions are closed, and committed data is kept. */
 export async function stopDatabase(cluster: VerticaContext): Promise<void> {
   const commandLine = admintoolsCommand("stop_db", "-d", databaseName, "--force", "--noprompts");
-  await runTool((await findRespondingNode(cluster)).guest, "stop the database", commandLine);
+  await runAdminTool((await findRespondingNode(cluster)).guest, "stop the database", commandLine);
 }
 
 /** Stops the database and keeps it stopped across reboots. Otherwise a rebooted node would start without the others. */
-export const stopAndHold: ActionHandler = oncePerStep(async (cluster, members) => {
+export const stopAndKeepStopped: ActionHandler = oncePerStepHandler(async (cluster, members) => {
   const guests = await Promise.all(members.map(({ name }) => cluster.guest(name)));
   if ((await Promise.all(guests.map(isVerticaRunning))).includes(true)) {
     await waitForAllNodesUp(cluster);
     await stopDatabase(cluster);
   }
-  for (const [index, member] of members.entries()) await markStopped(guests[index]!, cluster.spec.owner, member);
+  for (const [index, member] of members.entries()) await markMemberStopped(guests[index]!, cluster.spec.owner, member);
 });
 
 /** Waits until all nodes are up, then stops one node if the database can run without it. */
@@ -135,8 +140,8 @@ async function stopNodeSafely(cluster: VerticaContext, { name, address }: Member
   const guest = await cluster.guest(name);
   await waitForAllNodesUp(cluster);
   await refuseIfUnsafeToStop(cluster, guest);
-  await runTool(guest, "stop the node", admintoolsCommand("stop_node", "-s", address));
-  await eventually(
+  await runAdminTool(guest, "stop the node", admintoolsCommand("stop_node", "-s", address));
+  await waitUntil(
     `the node on ${name} to exit`,
     { seconds: stallTimeoutSeconds, log: guest.log },
     async () => !(await isVerticaRunning(guest)) || "it is still running",
@@ -144,17 +149,17 @@ async function stopNodeSafely(cluster: VerticaContext, { name, address }: Member
 }
 
 /** Restarts a node to apply new parameters. For a `resize` step, resizes the server while the node is stopped. */
-export const restart: ActionHandler = async (cluster, member, step) => {
+export const restartMember: ActionHandler = async (cluster, member, step) => {
   await stopNodeSafely(cluster, member);
   if (step.do === "resize") await cluster.resize!(member);
   await startNode(cluster, member);
   await waitForAllNodesUp(cluster);
 };
 
-export const resize: ActionHandler = (cluster, member, step) =>
-  step.argument === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
+export const resizeMemberServer: ActionHandler = (cluster, member, step) =>
+  step.argument === "idle" ? cluster.resize!(member) : restartMember(cluster, member, step);
 
-export const rebuild: ActionHandler = async (cluster, member, { argument }) => {
+export const rebuildMemberServer: ActionHandler = async (cluster, member, { argument }) => {
   if (argument !== "idle") await stopNodeSafely(cluster, member);
   await cluster.rebuild!(member);
 };

@@ -1,6 +1,6 @@
 import {
-  describeMarker,
-  describeUncertainState,
+  describeVolumeMarker,
+  describeNeitherUpNorDown,
   summarizeMembers,
   type CommonHostStatus as PreparedMember,
   type DatastoreStatus,
@@ -56,7 +56,7 @@ export const holdsData = (status: Status): boolean =>
  * Checks whether the database has been fully created, so that it may hold client data. It has if any member's volume is
  * marked as holding data. No client can write before that, because the password is set only after the marking.
  */
-export const isBootstrapped = (statuses: Statuses): boolean =>
+export const isDatabaseCreated = (statuses: Statuses): boolean =>
   reachableMembers(statuses).some(([, { hasHadData, left }]) => hasHadData && !left);
 
 /** Summarises the members' statuses for a message. */
@@ -68,7 +68,7 @@ function describeMember(status: Status): string {
     const observed = nodesNotUp.map(([name, state]) => `, seeing ${name} as ${state}`).join("");
     return `up in a database of ${Object.keys(status.nodes).length} nodes${observed}`;
   }
-  if (status.is !== "down") return describeUncertainState(status);
+  if (status.is !== "down") return describeNeitherUpNorDown(status);
   const lost = status.hasHadData && !status.data ? " (data lost)" : "";
-  return `down ${status.data ? "with" : "without"} data${lost}${describeMarker(status)}`;
+  return `down ${status.data ? "with" : "without"} data${lost}${describeVolumeMarker(status)}`;
 }

@@ -1,9 +1,9 @@
-import { eventually, type Progress } from "../../eventually";
+import { waitUntil, type ProgressCounters } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { measureVolumeIo } from "../../guest/traffic";
 import { readUnitState } from "../../guest/unit";
-import { runAsAdminPrefix } from "./vsql";
+import { runAsDbadminPrefix } from "./vsql";
 
 const toolUnit = "datastores-vertica.service";
 const toolLogFile = "/run/datastores/vertica-tool.log";
@@ -11,11 +11,11 @@ const toolLogFile = "/run/datastores/vertica-tool.log";
 /** The number of seconds without progress after which a long operation, such as a rebalance, times out. */
 export const stallTimeoutSeconds = 1800;
 
-export const isToolRunning = async (guest: Guest): Promise<boolean> =>
+export const isAdminToolRunning = async (guest: Guest): Promise<boolean> =>
   (await readUnitState(guest, toolUnit)) === "activating";
 
 /** The error for a failed Vertica tool. `output` holds the tool's complete output. */
-export class ToolFailed extends Error {
+export class AdminToolFailed extends Error {
   constructor(
     description: string,
     guest: Guest,
@@ -29,13 +29,13 @@ export class ToolFailed extends Error {
 }
 
 /** Waits until the Vertica tool that this package started on a member has exited. Times out only if progress stalls. */
-export const waitForTool = (
+export const waitForAdminToolToFinish = (
   guest: Guest,
   description: string,
-  progress = (): Promise<Progress> => measureVolumeIo(guest),
+  progress = (): Promise<ProgressCounters> => measureVolumeIo(guest),
 ): Promise<void> =>
-  eventually(`${guest.name} to ${description}`, { seconds: stallTimeoutSeconds, log: guest.log, progress }, async () =>
-    (await isToolRunning(guest))
+  waitUntil(`${guest.name} to ${description}`, { seconds: stallTimeoutSeconds, log: guest.log, progress }, async () =>
+    (await isAdminToolRunning(guest))
       ? (await guest.probe(sh`tail -n 1 ${toolLogFile} 2>/dev/null || true`)).trim() || "no output yet"
       : true,
   );
@@ -46,24 +46,24 @@ export const waitForTool = (
  * The tool runs in a transient systemd unit, so a lost SSH connection cannot interrupt it. This matters because
  * Vertica's tools do not roll back partial work. Nodes that the tool starts keep running after the unit ends.
  */
-export async function runTool(
+export async function runAdminTool(
   guest: Guest,
   description: string,
   args: string[],
-  progress?: () => Promise<Progress>,
+  progress?: () => Promise<ProgressCounters>,
 ): Promise<void> {
-  await waitForTool(guest, "finish a command from an earlier run");
+  await waitForAdminToolToFinish(guest, "finish a command from an earlier run");
   const properties = ["KillMode=process", `StandardOutput=truncate:${toolLogFile}`].map((each) => `--property=${each}`);
   await guest.run(sh`systemctl reset-failed ${toolUnit} 2>/dev/null || true
 systemd-run --quiet --no-block --unit=${toolUnit} --service-type=oneshot ${properties} ${args}`);
-  await waitForTool(guest, description, progress);
+  await waitForAdminToolToFinish(guest, description, progress);
   if ((await readUnitState(guest, toolUnit)) === "failed")
-    throw new ToolFailed(description, guest, await guest.probe(sh`cat ${toolLogFile}`));
+    throw new AdminToolFailed(description, guest, await guest.probe(sh`cat ${toolLogFile}`));
 }
 
 /** Returns the command line that runs an `admintools` tool as Vertica's administrator. */
 export const admintoolsCommand = (tool: string, ...args: string[]): string[] => [
-  ...runAsAdminPrefix,
+  ...runAsDbadminPrefix,
   "/opt/vertica/bin/admintools",
   "-t",
   tool,

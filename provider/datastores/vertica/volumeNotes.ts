@@ -17,11 +17,15 @@ const notePath = (note: Note): string => `${dataPath}/${note}.note`;
 export const secretDigest = ({ spec }: VerticaContext, secret: string): string =>
   scryptSync(secret, JSON.stringify([spec.owner.project, spec.owner.stack, spec.owner.cluster]), 16).toString("hex");
 
-export const readNote = (guest: Guest, note: Note): Promise<string> =>
+export const readVolumeMetadata = (guest: Guest, note: Note): Promise<string> =>
   guest.probe(sh`cat ${notePath(note)} 2>/dev/null || true`);
 
 /** Writes the same small record file, such as the password's hash, to the data volume of every desired member. */
-export async function writeNoteOnAllMembers({ spec, guest }: VerticaContext, note: Note, text: string): Promise<void> {
+export async function writeMetadataToAllVolumes(
+  { spec, guest }: VerticaContext,
+  note: Note,
+  text: string,
+): Promise<void> {
   await Promise.all(
     spec.members.map(async ({ name }) => (await guest(name)).write(notePath(note), text, { mode: "600" })),
   );

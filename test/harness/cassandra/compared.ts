@@ -1,4 +1,4 @@
-import { defaultAuthorities } from "../../../provider/security/authorities";
+import { defaultCaNames } from "../../../provider/security/authorities";
 import type { Step } from "../../../provider/planning/step";
 import { selectSeeds } from "../../../provider/datastores/cassandra/seeds";
 import { runningMembers, type Status } from "../../../provider/datastores/cassandra/status";
@@ -21,7 +21,7 @@ function withVolumes(observed: Seen): Seen {
 }
 
 /** Returns the statuses that the simulation predicts after the step. */
-export function after(observed: Seen, step: Step, wanted: string[], authorities = defaultAuthorities): Seen {
+export function after(observed: Seen, step: Step, wanted: string[], authorities = defaultCaNames): Seen {
   const expected = certifiedAfter(
     observed,
     step,

@@ -1,4 +1,4 @@
-import { defaultAuthorities } from "../../../provider/security/authorities";
+import { defaultCaNames } from "../../../provider/security/authorities";
 import type { Step } from "../../../provider/planning/step";
 import type { Status } from "../../../provider/datastores/galera/status";
 import { after as simulated } from "../../provider/datastores/galera/model";
@@ -8,7 +8,7 @@ import { certifiedAfter } from "../certified";
 type Seen = Record<string, Status>;
 
 /** Returns the statuses that the simulation predicts after the step. */
-export const after = (observed: Seen, step: Step, _: string[], authorities = defaultAuthorities): Seen =>
+export const after = (observed: Seen, step: Step, _: string[], authorities = defaultCaNames): Seen =>
   certifiedAfter(observed, step, simulated(observed, step as never), authorities, false);
 
 /**

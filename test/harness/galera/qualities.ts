@@ -2,7 +2,7 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import execa from "execa";
 import { exec, powerCut, powerOn } from "../../../devcloud";
-import { needsRestart } from "../../../provider/datastores/galera/settings/dynamic";
+import { optionNeedsRestart } from "../../../provider/datastores/galera/settings/dynamic";
 import { until } from "../fixture";
 import type { GaleraFixture } from "./fixture";
 
@@ -155,7 +155,7 @@ export function qualities(fixture: GaleraFixture): void {
     const fixed = rows.split("\n");
     ok(fixed.length > 100);
     deepEqual(
-      fixed.filter((name) => !needsRestart(name)),
+      fixed.filter((name) => !optionNeedsRestart(name)),
       [],
     );
   });

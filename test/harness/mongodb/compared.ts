@@ -1,7 +1,7 @@
-import { groupOf } from "../../../provider/datastores/mongodb/roles";
-import { isServing, type Status } from "../../../provider/datastores/mongodb/status";
+import { memberGroupNameOf } from "../../../provider/datastores/mongodb/roles";
+import { isServingClients, type Status } from "../../../provider/datastores/mongodb/status";
 import type { Step } from "../../../provider/planning/step";
-import { defaultAuthorities } from "../../../provider/security/authorities";
+import { defaultCaNames } from "../../../provider/security/authorities";
 import { after as simulated } from "../../provider/datastores/mongodb/model";
 import { cameWithBoot } from "../booted";
 import { certifiedAfter } from "../certified";
@@ -9,7 +9,7 @@ import { certifiedAfter } from "../certified";
 type Seen = Record<string, Status>;
 
 /** Returns the statuses that the simulation predicts after the step. */
-export function after(observed: Seen, step: Step, wanted: string[], authorities = defaultAuthorities): Seen {
+export function after(observed: Seen, step: Step, wanted: string[], authorities = defaultCaNames): Seen {
   // The replica set stored on a member that is down cannot be observed.
   const isBlind = step.do === "start" && step.on.some((name) => !name.includes("router"));
   return certifiedAfter(
@@ -24,11 +24,12 @@ export function after(observed: Seen, step: Step, wanted: string[], authorities 
 /** Copies unpredictable values from the observation: an image's version, and the state of a starting replica set. */
 export function untold(before: Seen, step: Step, expected: Seen, observed: Seen): void {
   if (cameWithBoot(before, step, observed)) Object.assign(expected, observed);
-  const started = step.do === "start" ? step.on.filter((name) => observed[name]!.is === "up").map(groupOf) : [];
+  const started =
+    step.do === "start" ? step.on.filter((name) => observed[name]!.is === "up").map(memberGroupNameOf) : [];
   for (const [name, status] of Object.entries(observed)) {
     const then = expected[name];
     if (step.do === "install" && then && "installed" in then && "installed" in status) then.version = status.version;
-    if (started.includes(groupOf(name)) || before[name]?.is === "starting") expected[name] = status;
+    if (started.includes(memberGroupNameOf(name)) || before[name]?.is === "starting") expected[name] = status;
   }
 }
 
@@ -49,8 +50,8 @@ function comparable(status: Status): object {
   return {
     ...view,
     state,
-    voters: isServing(shown) && [...view.voters].sort(),
-    others: isServing(shown) && view.others,
+    voters: isServingClients(shown) && [...view.voters].sort(),
+    others: isServingClients(shown) && view.others,
   };
 }
 

@@ -1,4 +1,4 @@
-import { defaultAuthorities } from "../../../provider/security/authorities";
+import { defaultCaNames } from "../../../provider/security/authorities";
 import { isUpOrStarting, type Status } from "../../../provider/datastores/redis/status";
 import type { Step } from "../../../provider/planning/step";
 import { after as simulated, type Seen } from "../../provider/datastores/redis/model";
@@ -6,7 +6,7 @@ import { cameWithBoot } from "../booted";
 import { certifiedAfter } from "../certified";
 
 /** Returns the statuses that the simulation predicts after the step. */
-export const after = (observed: Seen, step: Step, wanted: string[], authorities = defaultAuthorities): Seen =>
+export const after = (observed: Seen, step: Step, wanted: string[], authorities = defaultCaNames): Seen =>
   certifiedAfter(observed, step, simulated(observed, step, wanted), authorities, true);
 
 /**

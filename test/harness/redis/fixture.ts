@@ -1,10 +1,10 @@
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import { internalAccounts } from "../../../provider/datastores/redis/settings/configuration";
+import { deriveAdminAndReplicaUsers } from "../../../provider/datastores/redis/settings/configuration";
 import {
   parseClusterNodes,
-  isSelf,
+  hasMyselfFlag,
   slotOwnershipSignature,
   type Node,
 } from "../../../provider/datastores/redis/cluster/nodes";
@@ -143,7 +143,9 @@ export class RedisFixture extends Fixture {
   }
 
   private async primariesOf(names: string[]): Promise<Record<string, string>> {
-    const all = await Promise.all(names.map(async (name) => [name, (await this.nodes(name)).find(isSelf)!] as const));
+    const all = await Promise.all(
+      names.map(async (name) => [name, (await this.nodes(name)).find(hasMyselfFlag)!] as const),
+    );
     return Object.fromEntries(
       all.filter(([, { of, slots }]) => of === undefined && slots !== "").map(([name]) => [name.split("-")[1]!, name]),
     );
@@ -223,8 +225,8 @@ export class RedisFixture extends Fixture {
   async resharded(from: string, to: string, slots: number): Promise<number> {
     const primaries = await this.primaries();
     const [giver, taker] = [primaries[from]!, primaries[to]!];
-    const id = async (name: string) => (await this.nodes(name)).find(isSelf)!.id;
-    const { name: user, password } = internalAccounts(await this.authority()).administrator;
+    const id = async (name: string) => (await this.nodes(name)).find(hasMyselfFlag)!.id;
+    const { name: user, password } = deriveAdminAndReplicaUsers(await this.authority()).administrator;
     const script = `export REDISCLI_AUTH="$(cat)"
 redis-cli --tls --cacert /etc/datastores/redis/ca.pem --user ${user} --cluster reshard ${this.cluster.address(giver)}:6379 --cluster-from ${await id(giver)} --cluster-to ${await id(taker)} --cluster-slots ${slots} --cluster-yes 2>&1 >/tmp/reshard || tail -n 5 /tmp/reshard`;
     const before = Number(await this.ask(giver, "DBSIZE"));

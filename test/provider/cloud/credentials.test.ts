@@ -6,7 +6,7 @@ import execa from "execa";
 import { newAuthority, newLeafCertificate } from "../../../provider/security/certificates";
 import { resolveCredentials } from "../../../provider/cloud/credentials";
 import { OpenStackClient } from "../../../provider/cloud/openstack";
-import type { ProviderSettings } from "../../../provider/cloud/settings";
+import type { OpenStackProviderSettings } from "../../../provider/cloud/settings";
 import { buildPluginLogin } from "../../../tools/login";
 import { Keystone } from "../../support/keystone";
 import { logins, type Login } from "../../support/logins";
@@ -124,7 +124,7 @@ describe("logging in behaves as in the OpenStack plugin", function () {
   };
   const ours = async (_place: string, { environment = {}, settings = {} }: Login): Promise<string | undefined> => {
     try {
-      const found = await resolveCredentials(undefined, settings as ProviderSettings, environment);
+      const found = await resolveCredentials(undefined, settings as OpenStackProviderSettings, environment);
       if (!found) return "nothing is given";
       const openstack = new OpenStackClient(found);
       await openstack.get("compute", "/flavors");

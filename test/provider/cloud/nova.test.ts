@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
-import { createNovaClient, type Cloud } from "../../../provider/cloud/nova";
+import { createNovaClient, type NovaClient } from "../../../provider/cloud/nova";
 import { OpenStackClient } from "../../../provider/cloud/openstack";
 import { keysOf, StandIn } from "../../support/nova";
 import { shortPauses } from "../../support/clock";
@@ -11,7 +11,7 @@ import { shortPauses } from "../../support/clock";
 describe("the Nova client", () => {
   shortPauses();
   const nova = new StandIn();
-  let cloud: Cloud;
+  let cloud: NovaClient;
   let url: string;
   const said: string[] = [];
   const login = (password = "the-password") =>

@@ -1,5 +1,5 @@
 import { doesNotReject, rejects } from "node:assert/strict";
-import type { Cloud } from "../../../provider/cloud/nova";
+import type { NovaClient } from "../../../provider/cloud/nova";
 import { refuseIfPreviousServersExist } from "../../../provider/cloud/previousServers";
 import { CloudFailed } from "../../../provider/cloud/openstack";
 
@@ -21,7 +21,7 @@ const nova =
         there.includes(id)
           ? Promise.resolve({ status: "ACTIVE" })
           : Promise.reject(new CloudFailed("GET compute", 404, "not found")),
-    } as unknown as Cloud);
+    } as unknown as NovaClient);
 
 describe("a cluster whose servers and volumes are all new", () => {
   it("is refused while a previous server still exists", () =>
@@ -35,7 +35,7 @@ describe("a cluster whose servers and volumes are all new", () => {
       refuseIfPreviousServersExist({ members, known }, () => Promise.resolve(undefined)),
       /cannot look up the server server-orders-1-before of orders-1: provide OpenStack credentials.*OS_CLOUD/,
     );
-    const broken = { server: () => Promise.reject(new Error("a gateway timed out")) } as unknown as Cloud;
+    const broken = { server: () => Promise.reject(new Error("a gateway timed out")) } as unknown as NovaClient;
     await rejects(
       refuseIfPreviousServersExist({ members, known }, () => Promise.resolve(broken)),
       /cannot look up the server server-orders-1-before of orders-1: a gateway timed out/,

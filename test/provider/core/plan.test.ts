@@ -1,5 +1,5 @@
 import { deepEqual } from "node:assert/strict";
-import { desiredState } from "../../../provider/core/desired";
+import { buildDesiredState } from "../../../provider/core/desired";
 import { planCluster } from "../../../provider/core/plan";
 import { galera } from "../../../provider/datastores/galera";
 import { describeSteps as lines } from "../../../provider/planning/step";
@@ -8,7 +8,7 @@ import { all } from "../datastores/galera/model";
 const names = ["db-1", "db-2", "db-3"];
 const members = names.map((name) => ({ name, address: "", server: "", volume: "" }));
 const options = galera.options.schema.parse({ vendor: "mariadb" });
-const withCanary = desiredState({ members, options, rollout: { canary: true } });
+const withCanary = buildDesiredState({ members, options, rollout: { canary: true } });
 const outdated = all(names, "synced,old");
 
 function restarts(...args: Parameters<typeof planCluster<typeof options, (typeof outdated)[string], string>>) {
@@ -18,7 +18,7 @@ function restarts(...args: Parameters<typeof planCluster<typeof options, (typeof
 
 describe("planCluster", () => {
   it("restarts every member without a canary", () =>
-    deepEqual(restarts(galera, desiredState({ members, options }), outdated), {
+    deepEqual(restarts(galera, buildDesiredState({ members, options }), outdated), {
       restarted: names.map((name) => `restart ${name}`),
       deferred: [],
     }));

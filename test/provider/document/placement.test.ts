@@ -1,11 +1,11 @@
 import { deepEqual, match, ok, rejects } from "node:assert/strict";
 import { runtime } from "@pulumi/pulumi";
-import { check } from "../../../provider/preview/check";
+import { checkClusterInputs } from "../../../provider/preview/check";
 import { redis } from "../../../provider/datastores/redis";
 import { previewPlan } from "../../../provider/preview/previewPlan";
 import {
   changedPlacementArguments,
-  describePendingMoves,
+  describeMisplacedMembers,
   type ObservedPlacement,
 } from "../../../provider/document/placement";
 import { known, of } from "../../support/document";
@@ -18,7 +18,7 @@ const at = (asked: ObservedPlacement["asked"], has: ObservedPlacement["has"]): O
 describe("a move", () => {
   it("is pending for a member whose zone or volume type differs from the desired one", () =>
     deepEqual(
-      describePendingMoves({
+      describeMisplacedMembers({
         "orders-1": at({ zone: "az2" }, { zone: "az1", volumeType: "standard" }),
         "orders-2": at({ zone: "az2", volumeType: "fast" }, { zone: "az1", volumeType: "standard" }),
         "orders-3": at({ zone: "az2", volumeType: "fast" }, { zone: "az2", volumeType: "fast" }),
@@ -28,7 +28,7 @@ describe("a move", () => {
 
   it("is not pending if no placement is set, a host is named, or a value is unknown", () =>
     deepEqual(
-      describePendingMoves({
+      describeMisplacedMembers({
         "orders-1": at({}, { zone: "az1", volumeType: "standard" }),
         "orders-2": at({ zone: "az1:host1" }, { zone: "az1" }),
         "orders-3": at(
@@ -74,7 +74,7 @@ describe("a change of zones", () => {
       names.map((name) => [name, at({ zone: "az2" }, { zone: there.includes(name) ? "az2" : "az1" })]),
     );
   const reasons = async (olds: object, news: object) =>
-    (await check(olds as never, news as never)).failures!.map(({ reason }) => reason);
+    (await checkClusterInputs(olds as never, news as never)).failures!.map(({ reason }) => reason);
 
   it("is refused unless a member is replaced, and lists the members that still have to move", async () => {
     deepEqual(await reasons(known, { ...known, servers, places: places("orders-3") }), [
@@ -128,7 +128,7 @@ describe("a change of zones", () => {
   });
 
   it("appears in the plan's title, and the observed placement is not stored", async () => {
-    const { inputs } = await check(
+    const { inputs } = await checkClusterInputs(
       known as never,
       {
         ...known,

@@ -2,9 +2,9 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { runtime } from "@pulumi/pulumi";
 import { changedPlacementArguments } from "../../../provider/document/placement";
 import { unsupportedServerChanges } from "../../../provider/document/servers";
-import { grownVolumeSize, volumeOf } from "../../../provider/document/volumes";
+import { grownVolumeSize, requestedVolumeOf } from "../../../provider/document/volumes";
 import { checkQuotas } from "../../../provider/preview/quota";
-import { checkCloudResources } from "../../../provider/preview/supply";
+import { checkCloudResources } from "../../../provider/preview/cloudResources";
 
 const members = ["db-config-1", "db-router-1", "db-1-1"];
 const servers = (config: object, volumeSize = 100) => ({
@@ -17,10 +17,13 @@ const facts = { flavors: {}, images: {}, networks: {}, quotas: {} };
 describe("volumes that differ by role", () => {
   it("default to the cluster's volume", () => {
     deepEqual(
-      members.map((name) => volumeOf(was, name).size),
+      members.map((name) => requestedVolumeOf(was, name).size),
       [5, 0, 100],
     );
-    deepEqual(volumeOf(servers({ size: runtime.unknownValue, type: runtime.unknownValue }), "db-config-1"), {});
+    deepEqual(
+      requestedVolumeOf(servers({ size: runtime.unknownValue, type: runtime.unknownValue }), "db-config-1"),
+      {},
+    );
   });
 
   it("grow independently", () => {

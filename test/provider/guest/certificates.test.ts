@@ -14,7 +14,7 @@ import {
 import { newAuthority, newLeafCertificate } from "../../../provider/security/certificates";
 import { waitUntilCertificateIsServed, writeCertificates } from "../../../provider/guest/certificates";
 import type { Guest } from "../../../provider/guest/guest";
-import type { Authority } from "../../../provider/document/inputs";
+import type { CertificateAuthority } from "../../../provider/document/inputs";
 import { fast } from "../../support/clock";
 import { member } from "../../support/cluster";
 
@@ -22,7 +22,7 @@ const self = member("db-1");
 const place = { folder: "/etc/db", owner: "db:db" };
 
 describe("a member's certificates", () => {
-  let one: Authority, two: Authority, lost: Authority;
+  let one: CertificateAuthority, two: CertificateAuthority, lost: CertificateAuthority;
   before(async () => {
     [one, two, lost] = await Promise.all([newAuthority("db"), newAuthority("db", "2"), newAuthority("db", "2")]);
   });
@@ -49,9 +49,9 @@ describe("a member's certificates", () => {
     };
     return { guest, files, changed };
   };
-  const signedBy = (files: Record<string, string>, authority: Authority) =>
+  const signedBy = (files: Record<string, string>, authority: CertificateAuthority) =>
     new X509Certificate(files["server.pem"]!).verify(new X509Certificate(authority.certificate).publicKey);
-  const had = async (authority: Authority) => {
+  const had = async (authority: CertificateAuthority) => {
     const leaf = await newLeafCertificate(authority, self.name, self.address);
     return { "ca.pem": trustBundleOf(authority), "server.pem": leaf.certificate, "server.key": leaf.key };
   };

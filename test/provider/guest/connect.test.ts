@@ -1,15 +1,15 @@
 import { deepEqual, equal, match, notEqual, ok, rejects, throws } from "node:assert/strict";
 import { createPrivateKey } from "node:crypto";
-import { eventually } from "../../../provider/eventually";
+import { waitUntil } from "../../../provider/waiting";
 import { GuestConnections } from "../../../provider/guest/guests";
-import { connect, fingerprintsOf } from "../../../provider/guest/ssh";
+import { connectToGuest, hostKeyFingerprintsOf } from "../../../provider/guest/ssh";
 import type { SshAccess } from "../../../provider/document/inputs";
 import { newKey, publicHalf, Reachable, rsaKey, Sshd } from "./sshd";
 
 const host = "127.198.18.21";
 const other = publicHalf(newKey()).line;
 
-const fingerprintOf = (line: string): string => fingerprintsOf(line, "access.hostKeys")[0]!;
+const fingerprintOf = (line: string): string => hostKeyFingerprintsOf(line, "access.hostKeys")[0]!;
 
 describe("connect", () => {
   const at = new Reachable(host);
@@ -82,7 +82,7 @@ describe("connect", () => {
   });
 
   it("times out on a guest that never answers, and reports the last error", async () => {
-    await rejects(connect({ name: "db-9", address: "127.198.18.99" }, { ...at.session, seconds: 1 }), {
+    await rejects(connectToGuest({ name: "db-9", address: "127.198.18.99" }, { ...at.session, seconds: 1 }), {
       name: "TimedOut",
       message:
         "waited 1 s for SSH to db-9 (127.198.18.99); last seen: connect ECONNREFUSED 127.198.18.99:22. " +
@@ -108,16 +108,16 @@ describe("connect", () => {
   });
 
   it("does not quote an invalid public key, because it may be a private one", () => {
-    throws(() => fingerprintsOf(at.key, "access.hostKeys.db-1"), {
+    throws(() => hostKeyFingerprintsOf(at.key, "access.hostKeys.db-1"), {
       message: "access.hostKeys.db-1 must be a public host key, as printed by ssh-keyscan",
     });
   });
 
   it("reads every key in multi-line ssh-keyscan output", async () => {
-    deepEqual(fingerprintsOf(`${host} ${other}\n${host} ${publicHalf(at.sshd.hostKey).line}\n`, "access.hostKeys"), [
-      fingerprintOf(other),
-      mine,
-    ]);
+    deepEqual(
+      hostKeyFingerprintsOf(`${host} ${other}\n${host} ${publicHalf(at.sshd.hostKey).line}\n`, "access.hostKeys"),
+      [fingerprintOf(other), mine],
+    );
   });
 
   describe("guests of a run", () => {
@@ -285,7 +285,7 @@ describe("connect", () => {
         await all.reach("db-1");
         bastion.forwardTo = { address: gone.address, port: 22, family: "IPv4" };
         const booted = all.reconnectAfterBoot("db-1");
-        await eventually("a tunnel", { seconds: 5, every: 5 }, async () => bastion.forwarded.length > 1 || "none");
+        await waitUntil("a tunnel", { seconds: 5, every: 5 }, async () => bastion.forwarded.length > 1 || "none");
         bastion.cut();
         bastion.forwardTo = undefined;
         equal(await (await booted).probe("echo in"), "in\n");

@@ -1,5 +1,5 @@
 import { equal } from "node:assert/strict";
-import { findDeviceScript } from "../../../provider/guest/device";
+import { findVolumeDeviceScript } from "../../../provider/guest/device";
 import { needsRoot, withPrivateMounts } from "./box";
 
 const [volume, other] = ["3f9c0011-2233-4455-8677-8899aabbccdd", "3f9c0011-2233-4455-9677-8899aabbccdd"];
@@ -29,7 +29,7 @@ describe("the device of a volume", () => {
         "-euo",
         "pipefail",
         "-c",
-        `[ -e /dev/disk ] || mkdir /dev/disk\n${prepare}\n${findDeviceScript(id)}echo "$device"`,
+        `[ -e /dev/disk ] || mkdir /dev/disk\n${prepare}\n${findVolumeDeviceScript(id)}echo "$device"`,
       ])
     ).stdout;
   };

@@ -1,7 +1,7 @@
 import { equal, rejects } from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { authorizeKey, revokeKeys } from "../../../provider/guest/keys";
+import { authorizeSshKey, revokePreviousSshKeys } from "../../../provider/guest/keys";
 import type { Guest } from "../../../provider/guest/guest";
 import { Box, needsRoot } from "./box";
 
@@ -39,24 +39,24 @@ describe("keys on a guest", () => {
   it("are added and revoked without affecting other lines, and only once", async () => {
     mkdirSync(join(home, ".ssh"));
     writeFileSync(file(), `# of the cloud\n${first}`);
-    await authorizeKey(guest, "root", second);
-    await authorizeKey(guest, "root", second);
+    await authorizeSshKey(guest, "root", second);
+    await authorizeSshKey(guest, "root", second);
     equal(readFileSync(file(), "utf8"), `# of the cloud\n${first}\n${second} pulumi-openstack-datastores\n`);
     equal(written.join(), "600 root:root");
-    await revokeKeys(guest, "root", [first], second);
+    await revokePreviousSshKeys(guest, "root", [first], second);
     equal(readFileSync(file(), "utf8"), `# of the cloud\n${second} pulumi-openstack-datastores\n`);
-    await revokeKeys(guest, "root", [first], second);
+    await revokePreviousSshKeys(guest, "root", [first], second);
     equal(written.length, 2);
   });
 
   it("are written to a new private directory if the user has none", async () => {
-    await authorizeKey(guest, "root", second);
+    await authorizeSshKey(guest, "root", second);
     equal(readFileSync(file(), "utf8"), `${second} pulumi-openstack-datastores\n`);
     equal(statSync(join(home, ".ssh")).mode & 0o777, 0o700);
   });
 
   it("are not revoked if the current key is missing", async () => {
-    await rejects(revokeKeys(guest, "root", [first], second), /cannot remove the previous SSH key/);
+    await rejects(revokePreviousSshKeys(guest, "root", [first], second), /cannot remove the previous SSH key/);
     equal(existsSync(file()), false);
   });
 });

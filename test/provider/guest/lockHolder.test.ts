@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import execa from "execa";
-import { readLockHolder, forceUnlock } from "../../../provider/guest/lockHolder";
+import { readLockHolder, forceUnlockGuest } from "../../../provider/guest/lockHolder";
 import { acquireLeases, requireLeaseScript } from "../../../provider/guest/lease";
 import { Box, needsRoot } from "./box";
 
@@ -75,7 +75,7 @@ describe("the lock holder of a guest", function () {
     begun.push(bystander);
     box.hold("run-1", 20);
     const command = await runs("sleep 20; true");
-    const { lease: of, commands } = await forceUnlock(box.guest("run-2"));
+    const { lease: of, commands } = await forceUnlockGuest(box.guest("run-2"));
     equal(of!.title, "shop/test: create 3 members, on laptop");
     deepEqual(
       commands.map(({ ended }) => ended),
@@ -91,14 +91,14 @@ describe("the lock holder of a guest", function () {
     box.hold("run-1", 20);
     await runs("trap '' TERM; sleep 40; true");
     deepEqual(
-      (await forceUnlock(box.guest("run-2"))).commands.map(({ ended }) => ended),
+      (await forceUnlockGuest(box.guest("run-2"))).commands.map(({ ended }) => ended),
       ["KILL", "KILL"],
     );
     deepEqual(await readLockHolder(box.guest("run-2")), { commands: [] });
   });
 
   it("can be force-unlocked twice", async () => {
-    await forceUnlock(box.guest("run-2"));
-    deepEqual(await forceUnlock(box.guest("run-2")), { commands: [] });
+    await forceUnlockGuest(box.guest("run-2"));
+    deepEqual(await forceUnlockGuest(box.guest("run-2")), { commands: [] });
   });
 });

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
 import type { CommandFailed } from "../../../provider/errors";
 import { acquireLeases } from "../../../provider/guest/lease";
-import type { Session } from "../../../provider/guest/session";
+import type { SshSessionSettings } from "../../../provider/guest/session";
 import { fast } from "../../support/clock";
 import { newKey, Reachable } from "./sshd";
 
@@ -18,7 +18,7 @@ const leftIn = async (folder: string) =>
 
 describe("ssh", () => {
   const at = new Reachable("127.198.18.11");
-  const guest = async (more: Partial<Session> = {}) =>
+  const guest = async (more: Partial<SshSessionSettings> = {}) =>
     (await at.reach(undefined, { secrets: ["s3cr3t", "line one\nline two"], ...more })).guest;
   const held = async () => {
     const it = await guest();
@@ -208,7 +208,7 @@ describe("ssh", () => {
     const follow = async (
       command: string,
       act: (told: string[]) => void = () => undefined,
-      more: Partial<Session> = {},
+      more: Partial<SshSessionSettings> = {},
     ) => {
       const told: string[] = [];
       const until = new AbortController();

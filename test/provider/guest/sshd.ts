@@ -3,8 +3,8 @@ import { generateKeyPairSync } from "node:crypto";
 import { connect as dial } from "node:net";
 import type { AddressInfo, Socket } from "node:net";
 import { Server, utils, type Connection, type ServerChannel } from "ssh2";
-import type { Session } from "../../../provider/guest/session";
-import { connect, type Connection as Reached } from "../../../provider/guest/ssh";
+import type { SshSessionSettings } from "../../../provider/guest/session";
+import { connectToGuest, type Connection as Reached } from "../../../provider/guest/ssh";
 import { Box, needsRoot } from "./box";
 
 /** Generates a private key in PEM. ssh2 cannot read about one in a thousand keys from its own generator. */
@@ -87,7 +87,7 @@ export class Reachable {
   box!: Box;
   sshd!: Sshd;
   said: string[] = [];
-  session!: Session;
+  session!: SshSessionSettings;
   private open: Reached[] = [];
 
   constructor(
@@ -120,8 +120,8 @@ export class Reachable {
     await this.sshd.listen(this.address, 22);
   }
 
-  async reach(pin?: string, more: Partial<Session> = {}): Promise<Reached> {
-    const connection = await connect(
+  async reach(pin?: string, more: Partial<SshSessionSettings> = {}): Promise<Reached> {
+    const connection = await connectToGuest(
       { name: "db-1", address: this.address, pins: pin === undefined ? undefined : [pin] },
       { ...this.session, ...more },
     );

@@ -1,15 +1,15 @@
 import { deepEqual } from "node:assert/strict";
-import { oncePerStep } from "../../../provider/member/runContext";
+import { oncePerStepHandler } from "../../../provider/member/runContext";
 import { cluster, member } from "../../support/cluster";
 
-describe("oncePerStep", () => {
+describe("oncePerStepHandler", () => {
   it("runs the action once for all members of the step, including leaving ones", async () => {
     const db = {
       ...cluster(["db-1", "db-2"], {}, () => Promise.reject(new Error("nobody"))),
       leaving: [member("db-3")],
     };
     const calls: string[][] = [];
-    const step = oncePerStep(async (_, members) => void calls.push(members.map(({ name }) => name)));
+    const step = oncePerStepHandler(async (_, members) => void calls.push(members.map(({ name }) => name)));
     const on = ["db-3", "db-2"];
     await Promise.all(on.map((name) => step(db, member(name), { on })));
     deepEqual(calls, [["db-2", "db-3"]]);

@@ -1,5 +1,5 @@
 import { deepEqual, equal, rejects } from "node:assert/strict";
-import { runOneAtATime, memoizePerStep } from "../../../provider/member/stepCoordination";
+import { runOneMemberAtATime, memoizePerStep } from "../../../provider/member/stepCoordination";
 
 const step = () => ({ do: "restart", on: ["a", "b", "c"] });
 
@@ -21,7 +21,7 @@ describe("coordination between the members of a step", () => {
     const [told, one]: [string[], ReturnType<typeof step>] = [[], step()];
     await Promise.all(
       one.on.map((name) =>
-        runOneAtATime(one, name, async () => {
+        runOneMemberAtATime(one, name, async () => {
           told.push(`${name} begins`);
           await new Promise((resolve) => setTimeout(resolve, 5));
           told.push(`${name} ends`);
@@ -38,7 +38,7 @@ describe("coordination between the members of a step", () => {
     const one = step();
     let begun = 0;
     const turns = one.on.map((name) =>
-      runOneAtATime(one, name, () => {
+      runOneMemberAtATime(one, name, () => {
         begun++;
         return Promise.reject(new Error("it does not start"));
       }),

@@ -2,7 +2,7 @@ import { deepEqual, doesNotMatch, equal, match, throws } from "node:assert/stric
 import { join } from "node:path";
 import fc from "fast-check";
 import { renderHostsFile, renderOptionsFile } from "../../../provider/datastores/galera/settings/configuration";
-import { escapeMariadbValue, requirePlainWord } from "../../../provider/member/template";
+import { escapeMariadbValue, requireSafeConfigValue } from "../../../provider/member/template";
 import { golden } from "../../support/goldens";
 import { cluster, member } from "../../support/cluster";
 
@@ -36,9 +36,9 @@ describe("template", () => {
     ));
 
   it("accepts a plain word and refuses anything else", () => {
-    equal(requirePlainWord("198.18.0.11"), "198.18.0.11");
+    equal(requireSafeConfigValue("198.18.0.11"), "198.18.0.11");
     for (const text of ["", "two words", "a\nb", 'a"b', "a'b", "a\\b", "a&b", "a;b", "$(a)", "a#b", "a\n"])
-      throws(() => requirePlainWord(text), /cannot write .* to a configuration file/, text);
+      throws(() => requireSafeConfigValue(text), /cannot write .* to a configuration file/, text);
   });
 
   it("renders a member's options file", () =>

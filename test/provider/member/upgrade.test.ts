@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import type { RunContext } from "../../../provider/member/runContext";
 import type { Member } from "../../../provider/planning/spec";
-import { fetchUpgrade, isUpgraded } from "../../../provider/member/upgrade";
+import { downloadPendingUpgrade, isPackageUpgradeApplied } from "../../../provider/member/upgrade";
 
 const own = { server: { name: "cassandra", title: "Cassandra" }, families: ["cassandra"], unit: "cassandra.service" };
 const member = { name: "db-1", address: "198.18.0.1" } as Member;
@@ -43,30 +43,30 @@ describe("an upgrade of a member's packages", () => {
   it("does nothing without an upgradeTrigger", async () => {
     for (const upgradeTrigger of [undefined, ""]) {
       const { cluster, ran } = clusterOf({ upgradeTrigger });
-      equal(await (await fetchUpgrade(cluster, member, own))(), undefined);
+      equal(await (await downloadPendingUpgrade(cluster, member, own))(), undefined);
       deepEqual(ran, []);
-      equal(isUpgraded({ upgraded: "" }, cluster), true);
+      equal(isPackageUpgradeApplied({ upgraded: "" }, cluster), true);
     }
   });
 
   it("is downloaded before the server stops, installed afterwards, and done once per trigger value", async () => {
     const { cluster, options, ran, files } = clusterOf({ upgradeTrigger: "today" });
-    equal(isUpgraded({ upgraded: "" }, cluster), false);
-    const install = await fetchUpgrade(cluster, member, own);
+    equal(isPackageUpgradeApplied({ upgraded: "" }, cluster), false);
+    const install = await downloadPendingUpgrade(cluster, member, own);
     deepEqual(ran, ["fetch"]);
     equal(await install(), undefined);
-    equal(isUpgraded(files, cluster), true);
+    equal(isPackageUpgradeApplied(files, cluster), true);
     await (
-      await fetchUpgrade(cluster, member, own)
+      await downloadPendingUpgrade(cluster, member, own)
     )();
     deepEqual(ran, ["fetch", "install"]);
     options.upgradeTrigger = "tomorrow";
-    equal(isUpgraded(files, cluster), false);
+    equal(isPackageUpgradeApplied(files, cluster), false);
   });
 
   it("uses the configured package source", async () => {
     const { cluster, written } = clusterOf({ upgradeTrigger: "today", source: "deb https://mirror.example 50x main" });
-    await fetchUpgrade(cluster, member, own);
+    await downloadPendingUpgrade(cluster, member, own);
     deepEqual(written, [
       "BEGIN PGP PUBLIC KEY BLOCK\n",
       "deb [signed-by=/etc/apt/keyrings/datastores.asc] https://mirror.example 50x main\n",
@@ -75,20 +75,20 @@ describe("an upgrade of a member's packages", () => {
 
   it("fails before the server is stopped if the packages cannot be downloaded", () =>
     rejects(
-      fetchUpgrade(clusterOf({ upgradeTrigger: "today", fails: "fetch" }).cluster, member, own),
+      downloadPendingUpgrade(clusterOf({ upgradeTrigger: "today", fails: "fetch" }).cluster, member, own),
       /could not upgrade cassandra, cassandra-tools: E: Failed to fetch it\. Way forward: make sure that db-1 can reach a package source/,
     ));
 
   it("refuses another major version", () =>
     rejects(
-      fetchUpgrade(clusterOf({ upgradeTrigger: "today", offered: "5.1.0" }).cluster, member, own),
+      downloadPendingUpgrade(clusterOf({ upgradeTrigger: "today", offered: "5.1.0" }).cluster, member, own),
       /must run the same major version.*db-1 is offered Cassandra 5\.1\.0, but 5\.0 is required/,
     ));
 
   it("returns an installation failure instead of throwing it, so that the server still starts", async () => {
     const { cluster, files } = clusterOf({ upgradeTrigger: "today", fails: "install" });
-    const failure = await (await fetchUpgrade(cluster, member, own))();
+    const failure = await (await downloadPendingUpgrade(cluster, member, own))();
     match(failure!.message, /could not upgrade cassandra/);
-    equal(isUpgraded(files, cluster), false);
+    equal(isPackageUpgradeApplied(files, cluster), false);
   });
 });

@@ -1,6 +1,6 @@
 import { deepEqual, equal } from "node:assert/strict";
 import {
-  inBatches,
+  batchRollingUpdateSteps,
   describeSteps as lines,
   maxUnavailableForQuorum,
   sequentialSteps,
@@ -31,7 +31,8 @@ describe("plan", () => {
   it("runs each queue in order, and batches identical steps of different queues up to the limit", () => {
     const restart = (name: string) => steps(`restart ${name}`);
     const again = (name: string) => steps(`rebuild ${name}`, `install ${name}`, `join ${name}`);
-    const told = (queues: ReturnType<typeof steps>[][], most: number) => lines(inBatches(queues, most, ["join"]));
+    const told = (queues: ReturnType<typeof steps>[][], most: number) =>
+      lines(batchRollingUpdateSteps(queues, most, ["join"]));
     deepEqual(told([[restart("a")], [restart("b")], [restart("c")]], 1), ["restart a", "restart b", "restart c"]);
     deepEqual(told([[restart("a")], [restart("b")], [restart("c")]], 2), ["restart a b", "restart c"]);
     deepEqual(told([[again("a")], [again("b")], [restart("c")]], 3), [

@@ -1,11 +1,11 @@
 import { deepEqual, equal, ok, throws } from "node:assert/strict";
 import { upgradePaths as ofGalera } from "../../../provider/datastores/galera/upgrade/upgradePaths";
-import { options as optionsOfGalera } from "../../../provider/datastores/galera/options";
+import { optionsSchema as optionsOfGalera } from "../../../provider/datastores/galera/options";
 import { upgradePaths as ofRedis } from "../../../provider/datastores/redis/upgradePaths";
 import {
   planMajorUpgrades,
   isOlderVersion,
-  withUpgradeNotes,
+  addUpgradeNotesToRebuilds,
   type UpgradePaths,
   type MemberVersions,
 } from "../../../provider/planning/versions";
@@ -108,10 +108,10 @@ describe("planning major upgrades", () => {
   });
 
   it("notes the upgrade beside the new image", () => {
-    deepEqual(withUpgradeNotes(every, { a: { from: "1.0", to: "2.0" } }), {
+    deepEqual(addUpgradeNotesToRebuilds(every, { a: { from: "1.0", to: "2.0" } }), {
       resize: {},
       rebuild: { a: "next, 1.0 to 2.0", b: "next" },
     });
-    equal(withUpgradeNotes(noServerChanges, {}).rebuild.a, undefined);
+    equal(addUpgradeNotesToRebuilds(noServerChanges, {}).rebuild.a, undefined);
   });
 });

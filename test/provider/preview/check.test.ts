@@ -3,7 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { runtime } from "@pulumi/pulumi";
 import fc from "fast-check";
 import { listAuthorities } from "../../../provider/security/bundle";
-import type { Authority } from "../../../provider/document/inputs";
+import type { CertificateAuthority } from "../../../provider/document/inputs";
 import { check } from "../../../provider/lifecycle";
 import { anna, withAccess } from "../../support/access";
 import { member } from "../../support/cluster";
@@ -77,7 +77,7 @@ describe("check", () => {
   });
 
   describe("authorities", () => {
-    const certificatesOf = ({ authority }: { authority: Authority }) =>
+    const certificatesOf = ({ authority }: { authority: CertificateAuthority }) =>
       listAuthorities(authority).map(({ certificate }) => certificate);
     const next = async (olds: object, authorities?: string[]) =>
       unwrapped((await check(olds as never, changed({ authorities }) as never)).inputs);

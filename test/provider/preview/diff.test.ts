@@ -2,7 +2,7 @@ import { deepEqual, ok, rejects } from "node:assert/strict";
 import { runtime } from "@pulumi/pulumi";
 import fc from "fast-check";
 import { diff } from "../../../provider/lifecycle";
-import { diff as diffDocument } from "../../../provider/preview/diff";
+import { diffCluster as diffDocument } from "../../../provider/preview/diff";
 import { running } from "../datastores/cassandra/model";
 import { all, sight, type Seen } from "../datastores/galera/model";
 import { known, of } from "../../support/document";

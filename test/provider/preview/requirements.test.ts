@@ -1,7 +1,7 @@
 import { deepEqual } from "node:assert/strict";
 import { mock } from "node:test";
 import { runtime } from "@pulumi/pulumi";
-import type { Facts } from "../../../provider";
+import type { CloudFacts } from "../../../provider";
 import * as requirements from "../../../provider/preview/requirements";
 import { anna, withAccess } from "../../support/access";
 import { news } from "../../support/document";
@@ -15,7 +15,7 @@ const servers = {
   volumeSize: 10,
 };
 const members = (count: number) => Array.from({ length: count }, (_, index) => `orders-${index + 1}`);
-const facts: Facts = {
+const facts: CloudFacts = {
   flavors: {
     "m1.small": { ram: 2048, vcpus: 1, disk: 10 },
     "m1.large": { ram: 8192, vcpus: 4, disk: 20 },
@@ -35,11 +35,11 @@ const { datastore, options, access } = news;
 const document = { datastore, options, access };
 const fresh = { cluster: "orders", members: members(3), servers };
 const groups = { "orders-1": members(2), "orders-2": ["orders-3"] };
-const with_ = (change: Partial<Facts>): Facts => ({ ...facts, ...change });
+const with_ = (change: Partial<CloudFacts>): CloudFacts => ({ ...facts, ...change });
 const reasons = async (asked: object, told: unknown, olds: object = {}) =>
-  (await requirements.check(olds, { ...fresh, document, ...asked, facts: told } as never)).failures!.map(
-    ({ reason }) => reason,
-  );
+  (
+    await requirements.checkRequirementsInputs(olds, { ...fresh, document, ...asked, facts: told } as never)
+  ).failures!.map(({ reason }) => reason);
 
 describe("a cluster's cloud requirements", () => {
   const noFlavor = (at: string) =>
@@ -364,10 +364,16 @@ describe("a cluster's cloud requirements", () => {
 
   it("stores neither the key nor the cloud's facts, so a changing cloud causes no diff", async () => {
     const provider = { __provider: "text" };
-    const { inputs } = await requirements.check({}, { ...fresh, ...provider, document, facts, late: [] } as never);
+    const { inputs } = await requirements.checkRequirementsInputs({}, {
+      ...fresh,
+      ...provider,
+      document,
+      facts,
+      late: [],
+    } as never);
     deepEqual(inputs, { ...fresh, ...provider });
-    deepEqual(await requirements.create(inputs), { id: "orders", outs: inputs });
-    deepEqual(await requirements.update("orders", {}, inputs), { outs: inputs });
+    deepEqual(await requirements.createRequirementsResource(inputs), { id: "orders", outs: inputs });
+    deepEqual(await requirements.updateRequirementsResource("orders", {}, inputs), { outs: inputs });
   });
 
   describe("refuses changes that existing resources would ignore:", () => {

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import type { Outputs } from "../../../provider/document/inputs";
-import { runArgumentsOf } from "../../../provider/document/journal";
+import { pickJournaledArguments } from "../../../provider/document/journal";
 import * as ssh from "../../../provider/guest/ssh";
 import { read, update } from "../../../provider/lifecycle";
 import { connectToCluster } from "../../../provider/run/connect";
@@ -13,7 +13,7 @@ import { newKey, publicHalf, Reachable } from "../guest/sshd";
 
 const names = known.members.map(({ name }) => name);
 const [first, second] = known.members as [(typeof known.members)[0], (typeof known.members)[0]];
-const fingerprintOf = (keys: string) => ssh.fingerprintsOf(keys, "keys")[0]!;
+const fingerprintOf = (keys: string) => ssh.hostKeyFingerprintsOf(keys, "keys")[0]!;
 
 describe("the host key of a member after an interrupted rebuild", () => {
   const nova = withFakeNova();
@@ -119,7 +119,7 @@ describe("the host key of a member after an interrupted rebuild", () => {
     const withImage = (image: string) => ({ ...known, servers: { ...known.servers, image } });
     /** Runs a program with this image, after a run that was killed while it changed the image to debian-13. */
     const up = async (image: string, olds = stored) => {
-      const unfinished = [{ revision: 1, arguments: runArgumentsOf(withImage("debian-13")) }];
+      const unfinished = [{ revision: 1, arguments: pickJournaledArguments(withImage("debian-13")) }];
       return (await update("orders", olds, { ...withImage(image), revision: 2, unfinished })).outs as Outputs;
     };
     const failureOf = (run: Promise<unknown>) =>

@@ -28,7 +28,7 @@ describe("the provider process", function () {
         "-r",
         require.resolve("../../../tools/transpile"),
         "-e",
-        `require(${JSON.stringify(join(__dirname, "../../../provider/run/engine"))}).exitWhenEngineIsGone(process.argv[1]); console.log("at work"); setTimeout(() => process.exit(0), ${seconds * 1000});`,
+        `require(${JSON.stringify(join(__dirname, "../../../provider/run/engine"))}).exitWhenPulumiEngineDies(process.argv[1]); console.log("at work"); setTimeout(() => process.exit(0), ${seconds * 1000});`,
         address,
       ],
       { reject: false, cwd: join(__dirname, "../../..") },

@@ -8,7 +8,7 @@ import {
   type PreflightHost,
   type Severity,
 } from "../../../provider/member/preflight";
-import { collectFindings } from "../../../provider/run/findings";
+import { collectPreflightFindings } from "../../../provider/run/findings";
 import type { Guest } from "../../../provider/guest/guest";
 import { observeMachine } from "../../../provider/guest/machine";
 import { member } from "../../support/cluster";
@@ -338,7 +338,7 @@ describe("preflight findings", () => {
         )
           used.add(demand);
       deepEqual(
-        collectFindings(observed).map(
+        collectPreflightFindings(observed).map(
           ({ severity, rule, saw, wayForward }) => `${severity}: ${rule}. Seen: ${saw}. Way forward: ${wayForward}.`,
         ),
         expected,

@@ -2,21 +2,21 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Datastore } from "../../../provider/datastores/datastore";
 import type { RunContext } from "../../../provider/member/runContext";
-import { defaultModel, readyHostStatus, unreachableStatus } from "../../../provider/member/model";
-import type { UnknownStatus, CommonHostStatus } from "../../../provider/member/status";
+import { defaultStatusModel, readyHostStatus, unreachableStatus } from "../../../provider/member/model";
+import type { UnobservedMemberStatus, CommonHostStatus } from "../../../provider/member/status";
 import { hostRequirements } from "../../../provider/datastores/galera/requirements";
-import { options, type Options } from "../../../provider/datastores/galera/options";
+import { optionsSchema, type Options } from "../../../provider/datastores/galera/options";
 import { StepFailed } from "../../../provider/errors";
-import { disruptive, unrestricted } from "../../../provider/planning/approval";
+import { approvalRequiredUnlessResuming, approvalNeverRequired } from "../../../provider/planning/approval";
 import { sequentialSteps, parallelSteps, type Step } from "../../../provider/planning/step";
-import { observe, reconcile } from "../../../provider/run/reconcile";
+import { observeAllMembers, reconcileCluster } from "../../../provider/run/reconcile";
 import { cluster } from "../../support/cluster";
 import { parseSteps } from "../../support/steps";
 
 type Action = "prepare" | "clean" | "join" | "leave";
 type Word = "new" | "prepared" | "in" | "gone" | `unreachable: ${string}`;
 type Status =
-  | UnknownStatus
+  | UnobservedMemberStatus
   | ({ is: "down"; data: boolean } & CommonHostStatus)
   | ({ is: "up"; current: boolean; word: Word } & CommonHostStatus);
 
@@ -49,14 +49,14 @@ function memory(start: Record<string, Word>) {
     };
   const it = {
     options: {
-      schema: options,
+      schema: optionsSchema,
       passwordArgument: "rootPassword",
       immutable: [],
       withPendingChange: (status) => status,
     },
     requirements: hostRequirements,
     model: {
-      ...defaultModel,
+      ...defaultStatusModel,
       newServer: sightOf("new"),
       healthy: () => sightOf("in"),
       settle: (assumed) => Object.fromEntries(assumed),
@@ -101,7 +101,12 @@ function memory(start: Record<string, Word>) {
         join: act("join", "in"),
         leave: act("leave", "gone"),
       },
-      approval: { prepare: unrestricted, join: unrestricted, clean: disruptive, leave: disruptive },
+      approval: {
+        prepare: approvalNeverRequired,
+        join: approvalNeverRequired,
+        clean: approvalRequiredUnlessResuming,
+        leave: approvalRequiredUnlessResuming,
+      },
     },
   } satisfies Datastore<Options, Status, Action> & { beforeEnd: object };
   return { it, log, seen: observed };
@@ -117,7 +122,9 @@ const looks = members.map((name) => `look at ${name}`);
 describe("reconcile", () => {
   const said: string[] = [];
   const run = async (it: Datastore<Options, Status, Action>, forecast: string[] = [], on = three) =>
-    wordsOf(await reconcile(it, on, { steps: parseSteps(...forecast), resuming: false }, (line) => said.push(line)));
+    wordsOf(
+      await reconcileCluster(it, on, { steps: parseSteps(...forecast), resuming: false }, (line) => said.push(line)),
+    );
   beforeEach(() => {
     said.length = 0;
   });
@@ -191,7 +198,7 @@ describe("reconcile", () => {
 
   it("marks a member as unreachable if observing it fails, and still observes the others", async () => {
     const { it } = memory({ "db-1": "in", "db-3": "in" });
-    deepEqual(wordsOf(await observe<Options, Status, Action>(it, three)), {
+    deepEqual(wordsOf(await observeAllMembers<Options, Status, Action>(it, three)), {
       "db-1": "in",
       "db-2": "unreachable: no route",
       "db-3": "in",
@@ -259,7 +266,7 @@ describe("reconcile", () => {
       // From the second round on, the member that joins next shows a new host.
       const observe: typeof it.observe = async (cluster, member) =>
         observed["db-1"] === "in" && member.name === members.find((name) => observed[name] !== "in")
-          ? defaultModel.newServer
+          ? defaultStatusModel.newServer
           : it.observe(cluster, member);
       await run({ ...it, observe, plan: (spec, observed) => it.plan(spec, observed).slice(0, 1) });
       deepEqual(

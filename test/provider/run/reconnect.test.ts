@@ -6,14 +6,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { galera } from "../../../provider/datastores/galera";
 import type { Outputs } from "../../../provider/document/inputs";
 import { errorMessage } from "../../../provider/errors";
-import { eventually } from "../../../provider/eventually";
+import { waitUntil } from "../../../provider/waiting";
 import type { Guest } from "../../../provider/guest/guest";
 import { requireLeaseScript } from "../../../provider/guest/lease";
 import * as ssh from "../../../provider/guest/ssh";
 import { update } from "../../../provider/lifecycle";
 import type { RunContext } from "../../../provider/member/runContext";
-import { limits } from "../../../provider/run/reconnect";
-import { isSameKey } from "../../../provider/security/sshKeys";
+import { reconnectLimits } from "../../../provider/run/reconnect";
+import { isSamePublicKey } from "../../../provider/security/sshKeys";
 import { withAccess, withFakeNova } from "../../support/access";
 import { known } from "../../support/document";
 import { Fleet } from "../../support/fleet";
@@ -52,8 +52,8 @@ describe("a run whose SSH connection drops", () => {
   const privateKey = newKey();
   const members = known.members.map((member, index) => ({ ...member, address: `127.198.18.${41 + index}` }));
   const program = { ...known, members, access: { user: "root", privateKey } };
-  const defaults = { ...limits };
-  const { connect, connectBastion } = ssh;
+  const defaults = { ...reconnectLimits };
+  const { connectToGuest, connectBastion } = ssh;
   const { setInterval } = timers;
 
   type Hook = (guest: Guest, cluster: RunContext) => Promise<unknown> | void;
@@ -73,7 +73,7 @@ describe("a run whose SSH connection drops", () => {
 
   beforeEach(async () => {
     fleet = new Fleet(all(names, "synced,unconfigured,old"));
-    Object.assign(ssh, { connect, connectBastion });
+    Object.assign(ssh, { connectToGuest, connectBastion });
     Object.assign(timers, { setInterval: (act: () => void) => void (renew = act) });
     [boxes, servers, hooks] = [Object.fromEntries(names.map((name) => [name, new Box()])), {}, {}];
     await Promise.all(names.map(listen));
@@ -91,7 +91,7 @@ describe("a run whose SSH connection drops", () => {
   });
   afterEach(async () => {
     fleet.end();
-    Object.assign(limits, defaults);
+    Object.assign(reconnectLimits, defaults);
     Object.assign(timers, { setInterval });
     await Promise.all(Object.values(servers).map((server) => server.end()));
     for (const box of Object.values(boxes)) box.end();
@@ -114,7 +114,7 @@ describe("a run whose SSH connection drops", () => {
   const reconnections = () => fleet.printed.filter((line) => line.includes("; reconnecting"));
   const leases = () => names.flatMap((name) => boxes[name]!.held.slice(0, 1));
   const untilPrinted = (text: string) =>
-    eventually(text, { seconds: 25, every: 20 }, async () => fleet.printed.some((line) => line.includes(text)) || "no");
+    waitUntil(text, { seconds: 25, every: 20 }, async () => fleet.printed.some((line) => line.includes(text)) || "no");
   /** A command that runs until the test removes the file /run/log, for 30 s at most. */
   const whileLogExists = "for i in $(seq 300); do [ -e /run/log ] || break; sleep 0.1; done";
   const logOf = (name: string) => readFileSync(join(boxes[name]!.folder, "run/log"), "utf8").trim().split("\n");
@@ -126,7 +126,7 @@ describe("a run whose SSH connection drops", () => {
           guest.run(
             `echo begun >>/run/log; (trap '' TERM; ${whileLogExists}; echo ended >>/run/log) >/dev/null 2>&1 & wait`,
           ),
-          eventually("the command to begin", { seconds: 10, every: 20 }, async () => {
+          waitUntil("the command to begin", { seconds: 10, every: 20 }, async () => {
             return (await guest.probe("cat /run/log 2>/dev/null || true")) !== "" || "no log";
           }).then(() => drop("orders-2")),
         ]),
@@ -165,7 +165,7 @@ describe("a run whose SSH connection drops", () => {
     hooks["restart orders-1"] = [
       async (guest) => {
         await drop("orders-1");
-        await eventually("an answer", { seconds: 3600 }, () =>
+        await waitUntil("an answer", { seconds: 3600 }, () =>
           guest.probe("true").then(() => true as const, errorMessage),
         );
       },
@@ -179,7 +179,7 @@ describe("a run whose SSH connection drops", () => {
       async () => {
         await drop("orders-3");
         renew();
-        await eventually("another member's database", { seconds: 5, steady: 2, every: 10 }, async () => true);
+        await waitUntil("another member's database", { seconds: 5, steady: 2, every: 10 }, async () => true);
       },
     ];
     let atNextStep: unknown;
@@ -190,7 +190,7 @@ describe("a run whose SSH connection drops", () => {
         boxes["orders-3"]!.hold(id, 1);
         const [, until] = boxes["orders-3"]!.held;
         renew();
-        await eventually("the renewal", { seconds: 5, every: 20, log: guest.log }, async () => {
+        await waitUntil("the renewal", { seconds: 5, every: 20, log: guest.log }, async () => {
           return boxes["orders-3"]!.held[1] !== until || "not renewed";
         });
       },
@@ -253,7 +253,7 @@ describe("a run whose SSH connection drops", () => {
 
   it("stops if the member shows another host key, and keeps the pinned one", async () => {
     let commands: string[] = [];
-    const [pinned] = ssh.fingerprintsOf(publicHalf(servers["orders-2"]!.hostKey).line, "key");
+    const [pinned] = ssh.hostKeyFingerprintsOf(publicHalf(servers["orders-2"]!.hostKey).line, "key");
     hooks["restart orders-2"] = [
       async (guest) => {
         await servers["orders-2"]!.end();
@@ -268,7 +268,7 @@ describe("a run whose SSH connection drops", () => {
   });
 
   it("stops if the member stays unreachable, and keeps the lease on a member whose command is still running", async () => {
-    limits.seconds = 1;
+    reconnectLimits.seconds = 1;
     hooks["restart orders-2"] = [
       async (guest, cluster) => {
         await (await cluster.guest("orders-3")).run(`touch /run/log; (${whileLogExists}) >/dev/null 2>&1 &`);
@@ -286,7 +286,7 @@ describe("a run whose SSH connection drops", () => {
   });
 
   it("gives up after a limited number of drops", async () => {
-    limits.reconnections = 2;
+    reconnectLimits.reconnections = 2;
     hooks["restart orders-2"] = Array<Hook>(10).fill(dropAndLook);
     const { reasons } = await failureOf(up());
     match(reasons[1]!, /^cannot continue: the SSH connection to orders-2 dropped after .* reconnected 2 times/);
@@ -388,7 +388,7 @@ describe("a run whose SSH connection drops around a change in the cloud", () => 
         file
           .trim()
           .split("\n")
-          .map((line) => isSameKey(line, present));
+          .map((line) => isSamePublicKey(line, present));
       deepEqual([Object.values(fleet.authorized).map(isOnlyPresent), reconnections()], [[[true], [true], [true]], 1]);
     });
 

@@ -3,14 +3,14 @@ import { createHash } from "node:crypto";
 import fc from "fast-check";
 import {
   planConfigureSteps,
-  omitDefaultAuthorities,
-  defaultAuthorities,
-  restoreAuthorities,
-  checkAuthorityChange,
+  omitDefaultCaNames,
+  defaultCaNames,
+  restoreOmittedCaNames,
+  checkCaListChange,
   type CertificateStatus,
 } from "../../../provider/security/authorities";
 import {
-  authoritiesAfterStage,
+  authoritiesForRotationStage,
   trustBundleOf,
   splitCertificates,
   certificateStatusOf,
@@ -18,17 +18,17 @@ import {
 } from "../../../provider/security/bundle";
 import { newAuthority } from "../../../provider/security/certificates";
 import { plan as galera } from "../../../provider/datastores/galera/plan";
-import { plan as redis } from "../../../provider/datastores/redis/plan";
-import type { Authority } from "../../../provider/document/inputs";
+import { planClusterChanges as redis } from "../../../provider/datastores/redis/plan";
+import type { CertificateAuthority } from "../../../provider/document/inputs";
 import { describeSteps as lines, type Step } from "../../../provider/planning/step";
 import { named as galeraNames, sight } from "../datastores/galera/model";
 import { blank, named as redisNames, running as redisRunning } from "../datastores/redis/model";
 
 const sum = (text: string) => createHash("sha256").update(text).digest("hex");
 /** Real CAs by ID, because the code reads their names from the certificates. `2/7` is another CA named 2. */
-const made = new Map<string, Authority>();
+const made = new Map<string, CertificateAuthority>();
 const pem = (id: string) => made.get(id)!.certificate;
-const ofIds = (ids: string[]): Authority => {
+const ofIds = (ids: string[]): CertificateAuthority => {
   const [first, ...trusted] = ids.map((id) => ({ certificate: pem(id), key: `key of ${id}` }));
   return { ...first!, ...(trusted.length > 0 && { trusted }) };
 };
@@ -105,13 +105,13 @@ const planners: Record<string, Planner> = {
 };
 
 /** Returns the actions of a step on a member, in order. A run can be interrupted between any two. */
-function acts(step: Step, wanted: Authority, member: Member): (() => void)[] {
+function acts(step: Step, wanted: CertificateAuthority, member: Member): (() => void)[] {
   const start = () => {
     member.runs = { trusts: idsIn(member.bundle), by: member.leaf };
   };
   if (["join", "start", "recover", "bootstrap", "restart"].includes(step.do)) return [start];
   if (step.do !== "configure") return [];
-  const then = authoritiesAfterStage(step.argument, wanted, member.bundle);
+  const then = authoritiesForRotationStage(step.argument, wanted, member.bundle);
   const [signer] = idsIn(trustBundleOf(then));
   return [
     () => {
@@ -191,7 +191,7 @@ describe("certificate authorities", () => {
           for (const { wanted: some, again, cut, order, power } of runs) {
             const asked = again && last ? last : some;
             if (
-              checkAuthorityChange(
+              checkCaListChange(
                 success.map(({ name }) => name),
                 asked,
               ) !== undefined
@@ -331,7 +331,7 @@ describe("certificate authorities", () => {
       }),
       { authorities: ["2", "3", "1 of another run", "2 of another run"], unloaded: true },
     );
-    deepEqual(certificateStatusOf(defaultAuthorities, authority, { bundle: "" }), {});
+    deepEqual(certificateStatusOf(defaultCaNames, authority, { bundle: "" }), {});
   });
 
   it("count as still trusted after removal until the server restarts, unless they are desired again", () => {
@@ -362,31 +362,31 @@ describe("certificate authorities", () => {
       { configured: true, authorities: ["2", "1"] },
     ];
     deepEqual(
-      [omitDefaultAuthorities(old), omitDefaultAuthorities(other), omitDefaultAuthorities({ ...old, unloaded: true })],
+      [omitDefaultCaNames(old), omitDefaultCaNames(other), omitDefaultCaNames({ ...old, unloaded: true })],
       [{ configured: true }, other, { ...old, unloaded: true }],
     );
     deepEqual(
       [
-        restoreAuthorities({ configured: true }, { configured: true }, ["2"]),
-        restoreAuthorities({ configured: true }, undefined, ["2"]),
-        restoreAuthorities({ configured: false }, undefined, ["2"]),
-        restoreAuthorities(other, other, ["2"]),
+        restoreOmittedCaNames({ configured: true }, { configured: true }, ["2"]),
+        restoreOmittedCaNames({ configured: true }, undefined, ["2"]),
+        restoreOmittedCaNames({ configured: false }, undefined, ["2"]),
+        restoreOmittedCaNames(other, other, ["2"]),
       ],
       [old, { configured: true, authorities: ["2"] }, { configured: false }, other],
     );
   });
 
   it("refuse a change that skips a step, and name that step", () => {
-    equal(checkAuthorityChange(["1"], ["1", "2"]), undefined);
-    equal(checkAuthorityChange(["1", "2"], ["2", "1"]), undefined);
-    equal(checkAuthorityChange(["2", "1"], ["2"]), undefined);
-    equal(checkAuthorityChange(["2", "1"], ["1", "2"]), undefined);
+    equal(checkCaListChange(["1"], ["1", "2"]), undefined);
+    equal(checkCaListChange(["1", "2"], ["2", "1"]), undefined);
+    equal(checkCaListChange(["2", "1"], ["2"]), undefined);
+    equal(checkCaListChange(["2", "1"], ["1", "2"]), undefined);
     match(
-      checkAuthorityChange(["1"], ["2"])!,
+      checkCaListChange(["1"], ["2"])!,
       /^cannot list "2" first, because members and clients do not trust it yet.*\["1","2"\]/,
     );
     match(
-      checkAuthorityChange(["1", "2"], ["2"])!,
+      checkCaListChange(["1", "2"], ["2"])!,
       /^cannot remove "1" yet, because it signed the current certificates.*\["2","1"\]/,
     );
   });

@@ -1,13 +1,13 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { isValidLeafCertificate, newAuthority, newLeafCertificate } from "../../../provider/security/certificates";
-import type { Authority } from "../../../provider/document/inputs";
+import type { CertificateAuthority } from "../../../provider/document/inputs";
 
 const day = 24 * 60 * 60 * 1000;
 
 describe("certificates", () => {
-  let authority: Authority;
-  let other: Authority;
+  let authority: CertificateAuthority;
+  let other: CertificateAuthority;
   let leaf: { certificate: string; key: string };
   before(async () => {
     [authority, other] = await Promise.all([newAuthority("orders"), newAuthority("orders")]);

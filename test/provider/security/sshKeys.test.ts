@@ -7,7 +7,7 @@ import {
   isSshKeyChanging,
   withoutPreviousKeys,
   previousPrivateKeys,
-  isSameKey,
+  isSamePublicKey,
 } from "../../../provider/security/sshKeys";
 import { diff, update } from "../../../provider/lifecycle";
 import { withFakeNova } from "../../support/access";
@@ -62,7 +62,7 @@ describe("authorized keys", () => {
           for (const { to, parts } of runs) {
             const former = previousPrivateKeys(to, state);
             ok(
-              [to, ...former].some((key) => file.split("\n").some((line) => isSameKey(line, key))),
+              [to, ...former].some((key) => file.split("\n").some((line) => isSamePublicKey(line, key))),
               `${to}: ${file}`,
             );
             if (parts > 0) file = withAuthorizedKey(file, to);
@@ -85,8 +85,11 @@ describe("authorized keys", () => {
 
 describe("a key", () => {
   it("is compared by its key data only", () => {
-    ok(isSameKey(first, "no-pty ssh-ed25519 AAAAfirst"));
-    deepEqual([isSameKey(first, second), isSameKey("", ""), isSameKey(`# ${first}`, first)], [false, false, false]);
+    ok(isSamePublicKey(first, "no-pty ssh-ed25519 AAAAfirst"));
+    deepEqual(
+      [isSamePublicKey(first, second), isSamePublicKey("", ""), isSamePublicKey(`# ${first}`, first)],
+      [false, false, false],
+    );
   });
 
   it("counts as changing if it is known to differ, or while a previous key may still be authorized", () => {
@@ -130,7 +133,7 @@ describe("a change of the key pair", function () {
   });
   const letsIn = (name: string) =>
     publics.flatMap((key, index) =>
-      fleet.authorized[name]!.split("\n").some((line) => isSameKey(line, key)) ? [index] : [],
+      fleet.authorized[name]!.split("\n").some((line) => isSamePublicKey(line, key)) ? [index] : [],
     );
   const failure = async (call: Promise<unknown>) =>
     call.then(
@@ -161,7 +164,7 @@ describe("a change of the key pair", function () {
     ]);
     const { outs } = await run(stored(wants(0)), wants(1));
     deepEqual(
-      [names.map(letsIn), isSameKey(nova.keyPairs.shop!, publics[1]!), fleet.done],
+      [names.map(letsIn), isSamePublicKey(nova.keyPairs.shop!, publics[1]!), fleet.done],
       [[[1], [1], [1]], true, []],
     );
     deepEqual([outs!.status, outs!.formerKeys], ["ready", undefined]);
@@ -200,7 +203,7 @@ describe("a change of the key pair", function () {
         ]);
         const { outs } = await run(properties, wants(key));
         deepEqual(
-          [names.map(letsIn), isSameKey(nova.keyPairs.shop, publics[key]!), outs!.formerKeys],
+          [names.map(letsIn), isSamePublicKey(nova.keyPairs.shop, publics[key]!), outs!.formerKeys],
           [[[key], [key], [key]], true, undefined],
           next,
         );
@@ -211,7 +214,7 @@ describe("a change of the key pair", function () {
     Object.assign(fleet.authorized, { "orders-1": `${publics[1]}\n`, "orders-2": `${publics[0]}\n${publics[1]}\n` });
     delete nova.keyPairs.shop;
     await run(stored(wants(0)), wants(1));
-    deepEqual([names.map(letsIn), isSameKey(nova.keyPairs.shop!, publics[1]!)], [[[1], [1], [1]], true]);
+    deepEqual([names.map(letsIn), isSamePublicKey(nova.keyPairs.shop!, publics[1]!)], [[[1], [1], [1]], true]);
   });
 
   it("keeps the previous key and fails if a member rejects the new one", async () => {
@@ -221,7 +224,7 @@ describe("a change of the key pair", function () {
       reasons.join(),
       /^cannot log in to orders-2 with the new SSH key, so the previous key is kept: .*authentication methods failed/,
     );
-    ok(isSameKey(nova.keyPairs.shop!, publics[0]!), "nor is it given to Nova");
+    ok(isSamePublicKey(nova.keyPairs.shop!, publics[0]!), "nor is it given to Nova");
     ok(names.every((name) => letsIn(name).includes(0)));
   });
 
@@ -241,7 +244,7 @@ describe("a change of the key pair", function () {
   it("takes effect before a rebuild in the same run, so the rebuilt server accepts the new key", async () => {
     await run(stored(wants(0)), wants(1, { servers: { ...wants(1).servers, image: "debian-13" } }));
     deepEqual(
-      known.members.map(({ server }) => isSameKey(nova.servers[server]!.key!, publics[1]!)),
+      known.members.map(({ server }) => isSamePublicKey(nova.servers[server]!.key!, publics[1]!)),
       [true, true, true],
     );
     deepEqual(fleet.done.filter((act) => act.startsWith("rebuild")).length, 3);

@@ -33,10 +33,10 @@ module.exports = function redirect(load, url) {
 function redirectSsh(load, guests) {
   const ssh = load("guest/ssh");
   const { WrongHostKey = Error } = load("errors");
-  ssh.connect = async ({ name, address, pins }, { access, former = [] }) => {
+  ssh.connectToGuest = async ({ name, address, pins }, { access, former = [] }) => {
     const keys = await Promise.all([access.privateKey, ...former].map(ssh.toPublicKey));
     const { hostKey, accepted } = await guests.connect(address, keys);
-    const [fingerprint] = ssh.fingerprintsOf(hostKey, "the simulated host key");
+    const [fingerprint] = ssh.hostKeyFingerprintsOf(hostKey, "the simulated host key");
     if (pins && !pins.includes(fingerprint))
       throw new WrongHostKey(`${name} (${address}) shows the host key ${fingerprint}, expected ${pins.join(" or ")}`);
     if (accepted < 0) throw new Error(`SSH to ${name} (${address}): All configured authentication methods failed`);

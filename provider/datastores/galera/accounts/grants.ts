@@ -1,5 +1,5 @@
 import { nativePasswordHash, type Passwords } from "./logins";
-import { rootClientCommand } from "../sql";
+import { rootSqlClientCommand } from "../sql";
 import type { GaleraGuest } from "../guest";
 
 /**
@@ -7,7 +7,7 @@ import type { GaleraGuest } from "../guest";
  * - `root@'%'` is the administrator account for clients. It requires TLS.
  * - `mysql@localhost` runs state transfers. It logs in through the Unix socket, so no password is stored on disk.
  */
-export function managedAccountStatements(passwords: Passwords): string[] {
+export function createManagedAccountsSql(passwords: Passwords): string[] {
   const authMethods = passwords
     .map((password) => `mysql_native_password USING '${nativePasswordHash(password)}'`)
     .join(" OR ");
@@ -23,7 +23,7 @@ export function managedAccountStatements(passwords: Passwords): string[] {
 }
 
 /** Returns the statements that restore passwordless login for root@localhost through the Unix socket. */
-export const localRootStatements = (guest: GaleraGuest): string[] =>
+export const restoreLocalRootSql = (guest: GaleraGuest): string[] =>
   guest.vendor.name === "percona"
     ? [
         "CREATE USER IF NOT EXISTS root@localhost IDENTIFIED WITH auth_socket",
@@ -39,14 +39,14 @@ export const localRootStatements = (guest: GaleraGuest): string[] =>
  * A statement that grants root@localhost the PROXY privilege, as in a default Debian installation. It must run from
  * `init_file` at startup, because an account that lacks this privilege cannot grant it.
  */
-export const grantProxyToRoot = "GRANT PROXY ON ''@'%' TO root@localhost WITH GRANT OPTION";
+export const grantProxyToRootSql = "GRANT PROXY ON ''@'%' TO root@localhost WITH GRANT OPTION";
 
 /**
  * Returns a shell command that runs the SQL statements on its standard input. Error messages are truncated, because the
  * client quotes the failed statement, which may contain a password hash.
  */
-export const runStatementsScript = (guest: GaleraGuest): string =>
-  `answer=$(${rootClientCommand(guest)} --connect-timeout=5 2>&1) || { sed -n "s/ near '.*//; /^ERROR/p" <<<"$answer" >&2; exit 1; }; printf %s "$answer"`;
+export const runSqlFromStdinScript = (guest: GaleraGuest): string =>
+  `answer=$(${rootSqlClientCommand(guest)} --connect-timeout=5 2>&1) || { sed -n "s/ near '.*//; /^ERROR/p" <<<"$answer" >&2; exit 1; }; printf %s "$answer"`;
 
 const formatStatements = (statements: string[]): string => statements.map((statement) => `  ${statement};\n`).join("");
 
@@ -62,7 +62,7 @@ export async function runAccountStatements(
   // With a password validation plugin, MariaDB rejects password hashes (`strict_password_validation`). Only the member
   // that receives the statements makes this check, so it is turned off there while they run.
   const output = await guest.run(
-    runStatementsScript(guest),
+    runSqlFromStdinScript(guest),
     `DELIMITER //
 BEGIN NOT ATOMIC
   DECLARE was BOOLEAN DEFAULT @@GLOBAL.strict_password_validation;

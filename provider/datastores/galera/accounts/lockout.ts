@@ -1,11 +1,11 @@
 import { Refused } from "../../../errors";
-import { namesWhere } from "../../../member/status";
+import { memberNamesWhere } from "../../../member/status";
 import type { Step } from "../../../planning/step";
 import {
   describeMembers,
   stateUuidsOf,
-  isLockedOut,
-  isPrepared,
+  isRootLoginRejected,
+  isHostSetupComplete,
   isRunningOrStartsAtBoot,
   isServing,
   type Status,
@@ -22,14 +22,17 @@ import {
  * Any remaining work is planned after these steps have run.
  */
 export function planLockoutRecovery(statuses: Statuses, locked: string[], unit: string): Step<"secure" | "restart">[] {
-  const [runningMember] = namesWhere(statuses, isServing);
+  const [runningMember] = memberNamesWhere(statuses, isServing);
   if (runningMember !== undefined)
     return [secureStep(runningMember), ...locked.map((name) => restartStep(name, "if it still rejects logins"))];
 
-  const notRunning = namesWhere(statuses, (status) => isRunningOrStartsAtBoot(status) && !isLockedOut(status));
+  const notRunning = memberNamesWhere(
+    statuses,
+    (status) => isRunningOrStartsAtBoot(status) && !isRootLoginRejected(status),
+  );
   if (notRunning.length === 0) return [restartStep(locked[0]!, "if it still rejects logins"), secureStep(locked[0]!)];
 
-  const [startable] = stateUuidsOf(statuses).size > 1 ? [] : namesWhere(statuses, isStartable);
+  const [startable] = stateUuidsOf(statuses).size > 1 ? [] : memberNamesWhere(statuses, isStartable);
   if (startable !== undefined)
     return [restartStep(startable, "it is down, and the other members reject logins"), secureStep(startable)];
   throw new Refused(
@@ -54,4 +57,7 @@ const restartStep = (name: string, note: string): Step<"restart"> => ({
 
 const isStartable = (status: Status): boolean =>
   status.is === "starting" ||
-  (status.is === "down" && status.data.is === "whole" && isRunningOrStartsAtBoot(status) && isPrepared(status));
+  (status.is === "down" &&
+    status.data.is === "whole" &&
+    isRunningOrStartsAtBoot(status) &&
+    isHostSetupComplete(status));

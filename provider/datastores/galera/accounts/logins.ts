@@ -4,7 +4,7 @@ import { sh } from "../../../guest/shell";
 import { escapeMariadbValue } from "../../../member/template";
 import type { RunContext } from "../../../member/runContext";
 import { certificateDirectory, sha256 } from "../settings/configuration";
-import { rootClientCommand } from "../sql";
+import { rootSqlClientCommand } from "../sql";
 import type { GaleraGuest } from "../guest";
 
 export type Passwords = RunContext<unknown>["passwords"];
@@ -44,7 +44,7 @@ const allAccountsQuery =
  * The file that lists the accounts that could not be copied to all members. These accounts are ignored when the
  * members' accounts are compared.
  */
-export const ignoredAccountsFile = `${certificateDirectory}/accounts-apart`;
+export const unreplicatedAccountsFile = `${certificateDirectory}/accounts-apart`;
 
 /**
  * The queries that inspect the accounts. They enable dirty reads, because a member that is disconnected from the
@@ -58,11 +58,11 @@ SELECT 'accounts', who FROM (${allAccountsQuery}) AS everybody`;
 const statements = sh`-e ${accountQueries}`;
 const observeAccountsScript = (
   guest: GaleraGuest,
-): string => `${rootClientCommand(guest)} --connect-timeout=5 --raw ${statements} 2>&1 </dev/null || true
+): string => `${rootSqlClientCommand(guest)} --connect-timeout=5 --raw ${statements} 2>&1 </dev/null || true
 echo ---
 ${guest.vendor.client} --defaults-file=/dev/stdin ${guest.vendor.verify} --batch --skip-column-names -e 'SELECT 1' 2>/dev/null || true
 echo ---
-cat ${ignoredAccountsFile} 2>/dev/null || true`;
+cat ${unreplicatedAccountsFile} 2>/dev/null || true`;
 
 /** Observes the accounts of a running member, and tests whether the administrator can log in. */
 export async function observeMariadbAccounts(guest: GaleraGuest, passwords: Passwords): Promise<AccountStatus> {
@@ -143,7 +143,7 @@ export const isLockoutError = (errorText: string): boolean =>
 export async function isRootLockedOut(guest: GaleraGuest): Promise<boolean> {
   const statements = `SET SESSION wsrep_dirty_reads = ON; SELECT User FROM ${guest.vendor.users} LIMIT 0`;
   return isLockoutError(
-    await guest.probe(`${rootClientCommand(guest)} --connect-timeout=2 -e "${statements}" 2>&1 || true`),
+    await guest.probe(`${rootSqlClientCommand(guest)} --connect-timeout=2 -e "${statements}" 2>&1 || true`),
   );
 }
 
@@ -154,7 +154,7 @@ export async function isRootLockedOut(guest: GaleraGuest): Promise<boolean> {
 export async function listAccounts(guest: GaleraGuest, waitForReplication = false): Promise<string[]> {
   const wait = waitForReplication ? "SET SESSION wsrep_sync_wait = 1; " : "";
   const output = await guest.probe(
-    `${rootClientCommand(guest)} --connect-timeout=5 --raw`,
+    `${rootSqlClientCommand(guest)} --connect-timeout=5 --raw`,
     `${wait}${allAccountsQuery}`,
   );
   return output.split("\n").filter(Boolean);

@@ -1,9 +1,9 @@
 import { TimedOut } from "../../../errors";
-import { eventually } from "../../../eventually";
+import { waitUntil } from "../../../waiting";
 import { sh } from "../../../guest/shell";
-import { runAccountStatements, managedAccountStatements, localRootStatements } from "./grants";
-import { listAccounts, ignoredAccountsFile, isRootLockedOut, type Passwords } from "./logins";
-import { rootResetFiles } from "./rootAccess";
+import { runAccountStatements, createManagedAccountsSql, restoreLocalRootSql } from "./grants";
+import { listAccounts, unreplicatedAccountsFile, isRootLockedOut, type Passwords } from "./logins";
+import { rootLoginResetFiles } from "./rootAccess";
 import { replicateMissingAccounts } from "./replicate";
 import { queryWsrepStatus } from "../sql";
 import type { GaleraGuest } from "../guest";
@@ -24,19 +24,25 @@ const replicationSeconds = 60;
  * - It restores root's access on members that reject root. A member that still rejects root needs a restart.
  * - It copies accounts that exist on only some members to all members.
  */
-export async function secureAccounts(guest: GaleraGuest, others: GaleraGuest[], passwords: Passwords): Promise<void> {
+export async function setUpMariadbAccounts(
+  guest: GaleraGuest,
+  others: GaleraGuest[],
+  passwords: Passwords,
+): Promise<void> {
   const locked = await filterGuests(others, isRootLockedOut);
   const accessible = [guest, ...others.filter((other) => !locked.includes(other))];
   const accounts = (await Promise.all(accessible.map((each) => listAccounts(each)))).flat();
   const toDrop = [...new Set(accounts)].filter((account) => conflictingAccounts.includes(account));
   const statements = [
-    ...managedAccountStatements(passwords),
+    ...createManagedAccountsSql(passwords),
     ...toDrop.map((account) => `DROP USER IF EXISTS ${account}`),
   ];
-  await runAccountStatements(guest, locked.length > 0 ? [...localRootStatements(guest), ...statements] : statements);
+  await runAccountStatements(guest, locked.length > 0 ? [...restoreLocalRootSql(guest), ...statements] : statements);
   const stillLocked = await filterGuests(locked, async (other) => !(await waitForRootAccess(other)));
   const unlocked = [guest, ...others.filter((other) => !stillLocked.includes(other))];
-  await Promise.all(unlocked.map((each) => each.run(sh`rm -f ${ignoredAccountsFile} ${rootResetFiles(each)}`)));
+  await Promise.all(
+    unlocked.map((each) => each.run(sh`rm -f ${unreplicatedAccountsFile} ${rootLoginResetFiles(each)}`)),
+  );
   await replicateMissingAccounts(unlocked);
 }
 
@@ -52,7 +58,7 @@ async function filterGuests(
 /** Waits until a member has applied the statements that restore root's access. Logs and returns false on timeout. */
 async function waitForRootAccess(guest: GaleraGuest): Promise<boolean> {
   try {
-    await eventually(
+    await waitUntil(
       `${guest.name} to accept logins from root`,
       { seconds: replicationSeconds, log: guest.log },
       async () => ((await isRootLockedOut(guest)) ? (await queryWsrepStatus(guest)).why : true),

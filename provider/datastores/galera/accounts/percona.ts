@@ -1,7 +1,7 @@
 import { sh } from "../../../guest/shell";
-import { localRootStatements, runStatementsScript } from "./grants";
+import { restoreLocalRootSql, runSqlFromStdinScript } from "./grants";
 import { administratorClientOptions, type AccountStatus, type Passwords } from "./logins";
-import { rootClientCommand, quoteSqlString } from "../sql";
+import { rootSqlClientCommand, quoteSqlString } from "../sql";
 import type { GaleraGuest } from "../guest";
 
 const administrator = "root@'%'";
@@ -17,7 +17,7 @@ const queryArguments = sh`-e ${administratorQuery}`;
 
 /** Observes the administrator account of a running member, and tests a login with each password. */
 export async function observePerconaAccounts(guest: GaleraGuest, passwords: Passwords): Promise<AccountStatus> {
-  const row = await guest.probe(`${rootClientCommand(guest)} --connect-timeout=5 ${queryArguments} 2>&1 || true`);
+  const row = await guest.probe(`${rootSqlClientCommand(guest)} --connect-timeout=5 ${queryArguments} 2>&1 || true`);
   const [isConfigured, hasSecondPassword] = row.trim().split("\t");
   const desired = passwords.slice(0, 2);
   const loginResults = await Promise.all(desired.map((password) => acceptsPassword(guest, password)));
@@ -36,11 +36,11 @@ const acceptsPassword = async (guest: GaleraGuest, password: string): Promise<bo
  * Creates or repairs the administrator account on one member, which replicates it to the others. MySQL's dual passwords
  * keep the previous password valid while the new one is set, so clients can log in throughout a rotation.
  */
-export async function secureAccounts(guest: GaleraGuest, [current, previous]: Passwords): Promise<void> {
+export async function setUpPerconaAccounts(guest: GaleraGuest, [current, previous]: Passwords): Promise<void> {
   const setPasswordStatement = (password: string) =>
     `ALTER USER ${administrator} IDENTIFIED BY ${quoteSqlString(password)} RETAIN CURRENT PASSWORD`;
   const statements = [
-    ...localRootStatements(guest),
+    ...restoreLocalRootSql(guest),
     `CREATE USER IF NOT EXISTS ${administrator} IDENTIFIED WITH caching_sha2_password BY ${quoteSqlString(current)}`,
     `ALTER USER ${administrator} REQUIRE SSL PASSWORD EXPIRE NEVER ACCOUNT UNLOCK`,
     `GRANT ALL PRIVILEGES ON *.* TO ${administrator} WITH GRANT OPTION`,
@@ -48,5 +48,5 @@ export async function secureAccounts(guest: GaleraGuest, [current, previous]: Pa
     setPasswordStatement(current),
     previous === undefined && `ALTER USER ${administrator} DISCARD OLD PASSWORD`,
   ].filter(Boolean);
-  await guest.run(runStatementsScript(guest), statements.map((statement) => `${statement};\n`).join(""));
+  await guest.run(runSqlFromStdinScript(guest), statements.map((statement) => `${statement};\n`).join(""));
 }

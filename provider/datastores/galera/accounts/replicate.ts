@@ -1,6 +1,6 @@
 import { runAccountStatements } from "./grants";
-import { listAccounts, ignoredAccountsFile } from "./logins";
-import { rootClientCommand, quoteSqlString } from "../sql";
+import { listAccounts, unreplicatedAccountsFile } from "./logins";
+import { rootSqlClientCommand, quoteSqlString } from "../sql";
 import type { GaleraGuest } from "../guest";
 
 /**
@@ -21,7 +21,7 @@ export async function replicateMissingAccounts(guests: GaleraGuest[]): Promise<v
   guests[0]!.log(
     `cannot create these accounts on all members: ${unreplicated.join(", ")}. If they use an authentication plugin, load it on all members with \`plugin_load_add\` in \`configuration\`. Then run CREATE OR REPLACE USER for them on one member`,
   );
-  await Promise.all(guests.map((guest) => guest.write(ignoredAccountsFile, `${unreplicated.join("\n")}\n`)));
+  await Promise.all(guests.map((guest) => guest.write(unreplicatedAccountsFile, `${unreplicated.join("\n")}\n`)));
 }
 
 /** Copies accounts from one member to all others. Skips accounts that have been dropped in the meantime. */
@@ -67,7 +67,7 @@ async function dumpAccounts(guest: GaleraGuest, lines: string[]): Promise<string
     ...accounts.map(({ name }) => `SHOW GRANTS FOR ${name}`),
   ];
   const output = await guest.probe(
-    `${rootClientCommand(guest)} --connect-timeout=5 --raw --force 2>/dev/null || true`,
+    `${rootSqlClientCommand(guest)} --connect-timeout=5 --raw --force 2>/dev/null || true`,
     queries.join(";\n"),
   );
   const statements = output.split("\n").filter(Boolean);

@@ -1,11 +1,11 @@
-import { eventually } from "../../../eventually";
+import { waitUntil } from "../../../waiting";
 import { sh } from "../../../guest/shell";
 import { certificateDirectory } from "../settings/configuration";
-import { throwIfStartFailed, startTimeoutSeconds, diskActivityWaitOptions } from "../actions/gates";
-import { grantProxyToRoot, localRootStatements } from "./grants";
+import { throwIfStartFailed, startTimeoutSeconds, waitOptionsWhileDiskIsBusy } from "../actions/gates";
+import { grantProxyToRootSql, restoreLocalRootSql } from "./grants";
 import { administratorClientOptions, isRootLockedOut, isLockoutError, type Passwords } from "./logins";
 import { queryWsrepStatus, databaseUnitState } from "../sql";
-import { normalStartScript } from "../actions/start";
+import { startWithoutBootstrapScript } from "../actions/start";
 import type { GaleraGuest } from "../guest";
 
 /**
@@ -17,7 +17,7 @@ export async function tryRestoreRootLogin(guest: GaleraGuest, passwords: Passwor
   if (!(await isRootLockedOut(guest))) return true;
   for (const password of passwords)
     await guest.run(
-      sh`${guest.vendor.client} --defaults-file=/dev/stdin ${guest.vendor.verify} --batch -e ${localRootStatements(guest).join("; ")} 2>/dev/null || true`,
+      sh`${guest.vendor.client} --defaults-file=/dev/stdin ${guest.vendor.verify} --batch -e ${restoreLocalRootSql(guest).join("; ")} 2>/dev/null || true`,
       administratorClientOptions(guest, password),
     );
   return !(await isRootLockedOut(guest));
@@ -29,7 +29,7 @@ const initFile = `${certificateDirectory}/accounts.sql`;
 const initOptionsFile = (guest: GaleraGuest): string => guest.vendor.optionsFile.replace(".cnf", "-accounts.cnf");
 
 /** Returns the paths of the files that restore root's access at startup. */
-export const rootResetFiles = (guest: GaleraGuest): string[] => [initOptionsFile(guest), initFile];
+export const rootLoginResetFiles = (guest: GaleraGuest): string[] => [initOptionsFile(guest), initFile];
 
 /**
  * Restores root's access by restarting the server with `init_file`. This is MariaDB's documented way to reset a lost
@@ -37,11 +37,11 @@ export const rootResetFiles = (guest: GaleraGuest): string[] => [initOptionsFile
  *
  * An interrupted run leaves the temporary files behind. They are harmless, and the next account change removes them.
  */
-export async function restartWithRootReset(guest: GaleraGuest, restart: () => Promise<void>): Promise<void> {
-  await guest.write(initFile, `${[...localRootStatements(guest), grantProxyToRoot].join(";\n")};\n`);
+export async function restartToResetRootLogin(guest: GaleraGuest, restart: () => Promise<void>): Promise<void> {
+  await guest.write(initFile, `${[...restoreLocalRootSql(guest), grantProxyToRootSql].join(";\n")};\n`);
   await guest.write(initOptionsFile(guest), `[mysqld]\ninit_file = ${initFile}\n`);
   await ((await isStopped(guest)) ? startStoppedServer(guest) : restart());
-  await guest.run(sh`rm -f ${rootResetFiles(guest)}`);
+  await guest.run(sh`rm -f ${rootLoginResetFiles(guest)}`);
 }
 
 /** Checks whether the server is stopped: nothing listens on its socket, and its unit is not active. */
@@ -50,9 +50,9 @@ const isStopped = async (guest: GaleraGuest): Promise<boolean> =>
 
 /** Starts a stopped server, and waits until it has joined the cluster or rejects root's login. */
 async function startStoppedServer(guest: GaleraGuest): Promise<void> {
-  await guest.run(normalStartScript(guest));
-  const waitOptions = { ...diskActivityWaitOptions(guest), seconds: startTimeoutSeconds };
-  await eventually(`${guest.vendor.title} on ${guest.name} to find the cluster`, waitOptions, async () => {
+  await guest.run(startWithoutBootstrapScript(guest));
+  const waitOptions = { ...waitOptionsWhileDiskIsBusy(guest), seconds: startTimeoutSeconds };
+  await waitUntil(`${guest.vendor.title} on ${guest.name} to find the cluster`, waitOptions, async () => {
     await throwIfStartFailed(guest);
     const { view, why } = await queryWsrepStatus(guest);
     if (view?.cluster_status === "Primary" || isLockoutError(why)) return true;

@@ -13,7 +13,7 @@ export const observeAccounts = (guest: GaleraGuest, passwords: Passwords): Promi
  * Creates or repairs the accounts that this package manages, such as the administrator. The statements run on one
  * member, which replicates them to the `others`.
  */
-export const secureAccounts = (guest: GaleraGuest, others: GaleraGuest[], passwords: Passwords): Promise<void> =>
+export const setUpAccounts = (guest: GaleraGuest, others: GaleraGuest[], passwords: Passwords): Promise<void> =>
   guest.vendor.name === "percona"
-    ? percona.secureAccounts(guest, passwords)
-    : mariadb.secureAccounts(guest, others, passwords);
+    ? percona.setUpPerconaAccounts(guest, passwords)
+    : mariadb.setUpMariadbAccounts(guest, others, passwords);

@@ -1,4 +1,4 @@
-import { eventually, type WaitOptions, type Progress } from "../../../eventually";
+import { waitUntil, type WaitOptions, type ProgressCounters } from "../../../waiting";
 import { parseKeyValues } from "../../../guest/shell";
 import { measureVolumeIo } from "../../../guest/traffic";
 import { mountPoint, readVolumeUsage } from "../../../guest/volume";
@@ -6,10 +6,10 @@ import { allMemberNames } from "../../../member/runContext";
 import type { RunContext } from "../../../member/runContext";
 import { findSlowWrite, describeSlowWrite, type SlowWrite } from "../report/slowWrites";
 import type { Options } from "../options";
-import { isServingState } from "../status";
+import { isServingWsrepState } from "../status";
 import { queryWsrepStatus, isReceivingStateTransfer, databaseUnitState, wsrepStatusOf, type WsrepStatus } from "../sql";
 import { describeDonorErrors } from "../join/transfer";
-import { guestOf, type GaleraGuest } from "../guest";
+import { connectToMember, type GaleraGuest } from "../guest";
 
 export type GaleraContext = RunContext<Options>;
 
@@ -29,7 +29,7 @@ export const abortStartTimeoutSeconds = 30;
 const responseTimeoutSeconds = 60;
 
 /** Returns wait options that extend the deadline for as long as there is activity on the member's volume. */
-export const diskActivityWaitOptions = (guest: GaleraGuest): WaitOptions => ({
+export const waitOptionsWhileDiskIsBusy = (guest: GaleraGuest): WaitOptions => ({
   seconds: stallTimeoutSeconds,
   log: guest.log,
   progress: () => trafficUntilServing(guest),
@@ -39,18 +39,20 @@ export const diskActivityWaitOptions = (guest: GaleraGuest): WaitOptions => ({
  * Measures the I/O on a member's volume, as a sign that its start is making progress. Returns no measurements once the
  * member serves clients, because client I/O never ends and would extend the wait forever.
  */
-const trafficUntilServing = async (guest: GaleraGuest): Promise<Progress> => {
+const trafficUntilServing = async (guest: GaleraGuest): Promise<ProgressCounters> => {
   const view = await wsrepStatusOf(guest);
-  return isServingState(view?.cluster_status === "Primary", view?.local_state_comment) ? {} : measureVolumeIo(guest);
+  return isServingWsrepState(view?.cluster_status === "Primary", view?.local_state_comment)
+    ? {}
+    : measureVolumeIo(guest);
 };
 
 /** Returns those of the given members that are serving in the cluster. Unreachable members are left out. */
 export async function findServingMembers(cluster: GaleraContext, memberNames: string[]): Promise<string[]> {
   const views = await Promise.all(
-    memberNames.map(async (name) => guestOf(cluster, name).then(wsrepStatusOf, () => undefined)),
+    memberNames.map(async (name) => connectToMember(cluster, name).then(wsrepStatusOf, () => undefined)),
   );
   return memberNames.filter((_, index) =>
-    isServingState(views[index]?.cluster_status === "Primary", views[index]?.local_state_comment),
+    isServingWsrepState(views[index]?.cluster_status === "Primary", views[index]?.local_state_comment),
   );
 }
 
@@ -81,14 +83,14 @@ export async function waitUntilSynced(
   const startedAt = Date.now();
   let views: MemberView[] = [];
   let busyWrites: [string, SlowWrite][] = [];
-  const progress = async (): Promise<Progress> => {
+  const progress = async (): Promise<ProgressCounters> => {
     busyWrites = await findBusyWrites(cluster, views);
     return { ...(started && (await trafficUntilServing(starting))), ...catchUpProgress(views, busyWrites) };
   };
   const check = async (): Promise<true | string> => {
     if (started) await throwIfStartFailed(starting, () => readDonorErrors(cluster, donors, startedAt));
     views = await Promise.all(
-      on.map(async (name) => [name, await wsrepStatusOf(await guestOf(cluster, name))] as const),
+      on.map(async (name) => [name, await wsrepStatusOf(await connectToMember(cluster, name))] as const),
     );
     if (started) await throwIfUnresponsive(views);
     const disagreement = describeDisagreement(views, maxSize);
@@ -96,14 +98,18 @@ export async function waitUntilSynced(
     return [disagreement, ...busyWrites.map(([name, write]) => describeSlowWrite(name, write))].join("; ");
   };
   const description = `${on.join(", ")} to be Synced in one cluster`;
-  await eventually(description, { seconds, steady: 3, log: starting.log, progress }, check);
+  await waitUntil(description, { seconds, steady: 3, log: starting.log, progress }, check);
 }
 
 /**
  * Waits until the cluster consists of exactly these members, and all are Synced. It does not watch for a failed start.
  * Progress messages go to the log of `logGuest`.
  */
-export const waitForExactMembers = (cluster: GaleraContext, members: string[], logGuest: GaleraGuest): Promise<void> =>
+export const waitUntilMembershipMatches = (
+  cluster: GaleraContext,
+  members: string[],
+  logGuest: GaleraGuest,
+): Promise<void> =>
   waitUntilSynced(cluster, members, logGuest, { seconds: startTimeoutSeconds, exactly: true, started: false });
 
 type MemberView = readonly [name: string, view: WsrepStatus | undefined];
@@ -151,7 +157,9 @@ const describeView = (view: WsrepStatus | undefined): string =>
  */
 async function findBusyWrites(cluster: GaleraContext, views: MemberView[]): Promise<[string, SlowWrite][]> {
   const writes = await Promise.all(
-    views.map(async ([name, view]) => view && findSlowWrite(await guestOf(cluster, name)).catch(() => undefined)),
+    views.map(
+      async ([name, view]) => view && findSlowWrite(await connectToMember(cluster, name)).catch(() => undefined),
+    ),
   );
   return views.flatMap(([name], index): [string, SlowWrite][] => (writes[index] ? [[name, writes[index]]] : []));
 }
@@ -160,7 +168,7 @@ async function findBusyWrites(cluster: GaleraContext, views: MemberView[]): Prom
  * Returns the progress of the members that are catching up. Commits on the other members do not count, because clients
  * can write to them at any time.
  */
-function catchUpProgress(views: MemberView[], busyWrites: [string, SlowWrite][]): Progress {
+function catchUpProgress(views: MemberView[], busyWrites: [string, SlowWrite][]): ProgressCounters {
   const newestViewId = Math.max(...views.map(([, view]) => Number(view?.cluster_conf_id ?? 0)));
   const behind = views.flatMap(([name, view]) =>
     view && (/^Join/.test(view.local_state_comment) || Number(view.cluster_conf_id) < newestViewId)
@@ -178,7 +186,7 @@ async function readDonorErrors(cluster: GaleraContext, names: string[], since: n
   const minutes = Math.ceil((Date.now() - since) / 60_000) + 1;
   return (
     await Promise.all(
-      names.map(async (name) => describeDonorErrors(await guestOf(cluster, name), minutes).catch(() => "")),
+      names.map(async (name) => describeDonorErrors(await connectToMember(cluster, name), minutes).catch(() => "")),
     )
   ).join("");
 }
@@ -226,15 +234,15 @@ async function fullVolumeAdvice(guest: GaleraGuest): Promise<string> {
  * Waits until a member has flushed the data from its state transfer to disk. Its systemd unit stays `activating` until
  * then, which can be long after the member became Synced.
  */
-export async function waitUntilFlushed(guest: GaleraGuest): Promise<void> {
+export async function waitUntilDataIsOnDisk(guest: GaleraGuest): Promise<void> {
   let initialMib: number | undefined;
-  const progress = async (): Promise<Progress> => {
+  const progress = async (): Promise<ProgressCounters> => {
     const remainingMib = await unflushedMib(guest);
     initialMib ??= remainingMib;
     // Clients are already writing, so only a new minimum of unflushed data counts as progress.
     return { "MiB less to flush": initialMib - remainingMib };
   };
-  await eventually(
+  await waitUntil(
     `${guest.name} to flush the received data to disk`,
     { seconds: stopTimeoutSeconds, log: guest.log, progress },
     async () => ((await databaseUnitState(guest)) === "activating" ? "the flush is still running" : true),

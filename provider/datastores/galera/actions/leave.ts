@@ -1,10 +1,10 @@
-import { observeDataVolume, writeMarker } from "../../../guest/volume";
+import { observeDataVolume, writeVolumeMarker } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
 import { memberNamesOf } from "../../../planning/spec";
-import { waitForExactMembers, findServingMembers } from "./gates";
+import { waitUntilMembershipMatches, findServingMembers } from "./gates";
 import type { ActionHandler } from "./prepare";
-import { stop } from "./stop";
-import { guestOf } from "../guest";
+import { stopDatabase } from "./stop";
+import { connectToMember } from "../guest";
 
 /**
  * Removes a member from the cluster. The member shuts down gracefully, so the others reduce the cluster size and keep
@@ -13,8 +13,8 @@ import { guestOf } from "../guest";
  * All remaining members must be in the cluster both before and after the stop. Otherwise, the removed member might have
  * the only copy of the newest rows.
  */
-export const leave: ActionHandler = async (cluster, member) => {
-  const guest = await guestOf(cluster, member.name);
+export const leaveCluster: ActionHandler = async (cluster, member) => {
+  const guest = await connectToMember(cluster, member.name);
   const desired = memberNamesOf(cluster.spec);
   const serving = await findServingMembers(cluster, allMemberNames(cluster));
   const staying = allMemberNames(cluster).filter(
@@ -24,10 +24,10 @@ export const leave: ActionHandler = async (cluster, member) => {
   // The cluster also counts a member that is still receiving a state transfer, which may take hours. If all remaining
   // members are serving, such a member is stopped without waiting.
   if (isMemberServing || !desired.every((name) => serving.includes(name)))
-    await waitForExactMembers(cluster, isMemberServing ? [...staying, member.name] : staying, guest);
+    await waitUntilMembershipMatches(cluster, isMemberServing ? [...staying, member.name] : staying, guest);
   await guest.run(`systemctl disable --quiet ${guest.vendor.unit}`);
-  await stop(cluster, member);
-  await waitForExactMembers(cluster, staying, guest);
+  await stopDatabase(cluster, member);
+  await waitUntilMembershipMatches(cluster, staying, guest);
   const [{ disk, hasHadData }] = await observeDataVolume(guest, cluster.spec.owner, member, ":");
-  if (disk === "ours") await writeMarker(guest, cluster.spec.owner, member, { hasHadData, left: true });
+  if (disk === "ours") await writeVolumeMarker(guest, cluster.spec.owner, member, { hasHadData, left: true });
 };

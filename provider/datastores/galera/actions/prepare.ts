@@ -1,5 +1,5 @@
 import { posix } from "node:path";
-import { trustsUndesiredAuthority, defaultAuthorities } from "../../../security/authorities";
+import { trustsObsoleteCa, defaultCaNames } from "../../../security/authorities";
 import { trustBundleOf, splitCertificates, certificateStatusOf, certificateChecksum } from "../../../security/bundle";
 import { errorMessage, Refused } from "../../../errors";
 import {
@@ -8,8 +8,8 @@ import {
   waitUntilCertificateIsServed,
   writeCertificates,
 } from "../../../guest/certificates";
-import type { Authority } from "../../../document/inputs";
-import { eventually } from "../../../eventually";
+import type { CertificateAuthority } from "../../../document/inputs";
+import { waitUntil } from "../../../waiting";
 import { installStartGuard } from "../../../guest/guard";
 import {
   findInstalledMajorVersion,
@@ -27,13 +27,13 @@ import { versionToInstall } from "../../../member/versions";
 import type { Step } from "../../../planning/step";
 import type { Member } from "../../../planning/spec";
 import { disableRecoveryIfMembersChange } from "../recovery/agent";
-import { alignVersionDefaults } from "../upgrade/versionDefaults";
+import { alignDefaultsAcrossVersions } from "../upgrade/versionDefaults";
 import {
   certificateDirectory,
-  dataDirectory,
-  removedAuthoritiesFile,
+  dataDirectoryName,
+  removedCaChecksumsFile,
   renderHostsFile,
-  noStateUuidCondition,
+  stateUuidMissingShellTest,
   packagesForVersion,
   serverPackagesOf,
   renderOptionsFile,
@@ -42,38 +42,38 @@ import {
   sha256,
   stateTransferIndicatorFile,
 } from "../settings/configuration";
-import { evictionGuardLines, evictionStopHook } from "../join/eviction";
+import { unitLinesBlockingEvictedStart, evictionCheckOnStopScript } from "../join/eviction";
 import {
   waitUntilSynced,
   findServingMembers,
   startTimeoutSeconds,
-  diskActivityWaitOptions,
+  waitOptionsWhileDiskIsBusy,
   type GaleraContext,
 } from "./gates";
 import { validateOptionsOnServer } from "../settings/validate";
 import type { Action } from "../plan";
-import { reloadCertificatesInMariadb, reloadCertificatesInPercona } from "../settings/providerOptions";
+import { reloadMariadbCertificatesSql, reloadPerconaCertificatesSql } from "../settings/providerOptions";
 import {
   changedSettings,
   settingsNeedingRestart,
   applyDynamicSettings,
   optionsAfterLiveChanges,
-  withInstalledPlugins,
+  addInstalledPluginsToOptions,
 } from "../settings/settings";
-import { execute, databaseUnitState, wsrepStatusOf } from "../sql";
+import { executeSqlAsRoot, databaseUnitState, wsrepStatusOf } from "../sql";
 import { ensureSettingPrerequisites } from "./settingPrerequisites";
-import { outdatedTablesGuard } from "../upgrade/tables";
+import { blockStartIfTablesOutdated } from "../upgrade/tables";
 import { maxOpenFiles } from "../join/transfer";
 import { systemdUnitAdditions } from "../vendors/perconaUnit";
 import { vendors } from "../vendors/vendor";
-import { guestOf, type GaleraGuest } from "../guest";
+import { connectToMember, type GaleraGuest } from "../guest";
 
 /** A function that performs a step on one member. */
 export type ActionHandler = (cluster: GaleraContext, member: Member, step?: Step<Action>) => Promise<void>;
 
 /** Installs the database packages on a member, together with the systemd checks that prevent unsafe starts. */
-export const install: ActionHandler = async (cluster, member) => {
-  const guest = await guestOf(cluster, member.name);
+export const installDatabase: ActionHandler = async (cluster, member) => {
+  const guest = await connectToMember(cluster, member.name);
   await refuseOtherVendor(guest);
   const servingBefore =
     (await databaseUnitState(guest)) === "active" ? await findServingMembers(cluster, allMemberNames(cluster)) : [];
@@ -85,7 +85,7 @@ export const install: ActionHandler = async (cluster, member) => {
   await excludeFromNeedrestart(guest, serverPackages.unit);
   // The guards must precede the package, which would otherwise start the server. They must follow the two exclusions
   // above, so that after an interruption their presence proves that both exclusions are in place.
-  await installUnitGuards(guest);
+  await installSystemdStartChecks(guest);
   await addVendorRepository(cluster, member);
   await installDatabasePackages(cluster, member, {
     ...serverPackages,
@@ -113,7 +113,7 @@ async function refuseOtherVendor(guest: GaleraGuest): Promise<void> {
 
 /** Adds the vendor's apt repository, unless the user or the image already provides a package source. */
 async function addVendorRepository(cluster: GaleraContext, member: Member): Promise<void> {
-  const guest = await guestOf(cluster, member.name);
+  const guest = await connectToMember(cluster, member.name);
   const { repository, server } = guest.vendor;
   if (
     !repository ||
@@ -126,28 +126,28 @@ async function addVendorRepository(cluster: GaleraContext, member: Member): Prom
 }
 
 /** Adds checks to the database's systemd unit that prevent unsafe starts, and installs the scripts that they call. */
-export async function installUnitGuards(guest: GaleraGuest): Promise<void> {
+export async function installSystemdStartChecks(guest: GaleraGuest): Promise<void> {
   const vendor = guest.vendor;
   const { before, after, programs } = systemdUnitAdditions(vendor);
-  await guest.run(sh`mkdir -p ${posix.dirname(outdatedTablesGuard.path)}`);
-  for (const { path, text } of [outdatedTablesGuard, evictionStopHook(guest), ...programs])
+  await guest.run(sh`mkdir -p ${posix.dirname(blockStartIfTablesOutdated.path)}`);
+  for (const { path, text } of [blockStartIfTablesOutdated, evictionCheckOnStopScript(guest), ...programs])
     await guest.write(path, text, { mode: "0755" });
-  const conditions = vendor.upgradesItself ? [] : [`ExecCondition=+${outdatedTablesGuard.path}`];
+  const conditions = vendor.upgradesItself ? [] : [`ExecCondition=+${blockStartIfTablesOutdated.path}`];
   await installStartGuard(guest, `${vendor.unit}.service`, {
     server: vendor.server,
     user: "mysql",
     configured: vendor.optionsFile,
-    data: dataDirectory,
-    transfers: { file: stateTransferIndicatorFile, requestsNewTransfer: noStateUuidCondition },
+    data: dataDirectoryName,
+    transfers: { file: stateTransferIndicatorFile, requestsNewTransfer: stateUuidMissingShellTest },
     before,
     // mariadb-backup, which the server starts for a state transfer, keeps every table's file open.
-    service: [...conditions, ...evictionGuardLines, `LimitNOFILE=${maxOpenFiles}`, ...after],
-    first: `/bin/sh -c "rm -f ${recoveredPositionFile} ${removedAuthoritiesFile}; mkdir -p /run/datastores; cp ${vendor.optionsFile} ${runningOptionsFile}"`,
+    service: [...conditions, ...unitLinesBlockingEvictedStart, `LimitNOFILE=${maxOpenFiles}`, ...after],
+    first: `/bin/sh -c "rm -f ${recoveredPositionFile} ${removedCaChecksumsFile}; mkdir -p /run/datastores; cp ${vendor.optionsFile} ${runningOptionsFile}"`,
   });
 }
 
 /** Writes a member's certificates and options. */
-export const configure: ActionHandler = async (cluster, member, step) =>
+export const configureMember: ActionHandler = async (cluster, member, step) =>
   void (await applyConfiguration(cluster, member, step));
 
 /**
@@ -160,8 +160,8 @@ export async function applyConfiguration(
   step?: Step<Action>,
 ): Promise<boolean> {
   const { spec } = cluster;
-  const guest = await guestOf(cluster, member.name);
-  await eventually("the server to finish starting", diskActivityWaitOptions(guest), async () =>
+  const guest = await connectToMember(cluster, member.name);
+  await waitUntil("the server to finish starting", waitOptionsWhileDiskIsBusy(guest), async () =>
     (await databaseUnitState(guest)) === "activating" && !(await wsrepStatusOf(guest))
       ? `${guest.vendor.title} is starting`
       : true,
@@ -184,7 +184,7 @@ export async function applyConfiguration(
   const before = await readFileOrEmpty(guest, optionsFile);
   const options = renderOptionsFile(spec, member, trust.authority, before);
   await ensureSettingPrerequisites(guest, before, options, before === "" ? await readPeerOptions(cluster, member) : "");
-  await alignVersionDefaults(cluster, member, (await wsrepStatusOf(guest)) !== undefined);
+  await alignDefaultsAcrossVersions(cluster, member, (await wsrepStatusOf(guest)) !== undefined);
   await throwIfOptionsAreInvalid(cluster, guest, before, options);
   const wasApplied = await applyToRunningServer(guest, member, { before, options, ...trust });
   // The options file is written after everything above, so an up-to-date file proves that all of that was done.
@@ -199,7 +199,7 @@ interface ConfigurationChange {
   before: string;
   /** The new content of the member's options file. */
   options: string;
-  authority: Authority;
+  authority: CertificateAuthority;
   /** Whether the member's own certificate was reissued. */
   isNewCertificate: boolean;
 }
@@ -219,7 +219,10 @@ async function applyToRunningServer(
     if (!isUnitDown(state)) await writeOptions(guest, runningOptionsFile, running);
     return false;
   }
-  await execute(guest, guest.vendor.name === "percona" ? reloadCertificatesInPercona : reloadCertificatesInMariadb);
+  await executeSqlAsRoot(
+    guest,
+    guest.vendor.name === "percona" ? reloadPerconaCertificatesSql : reloadMariadbCertificatesSql,
+  );
   await applyRuntimeSettings(guest, running, options);
   const endpoints = [`-starttls mysql -connect ${member.address}:3306`, `-connect ${member.address}:4567`];
   if (isNewCertificate || !before.includes(sha256(trustBundleOf(authority))))
@@ -233,18 +236,15 @@ async function applyToRunningServer(
  */
 async function recordDroppedAuthorities(
   guest: GaleraGuest,
-  { authority, spec: { authorities: desiredAuthorities = defaultAuthorities } }: GaleraContext,
+  { authority, spec: { authorities: desiredAuthorities = defaultCaNames } }: GaleraContext,
 ): Promise<void> {
   const present = splitCertificates(await readCaBundle(guest, { folder: certificateDirectory }));
   const dropped = present.filter((certificate) =>
-    trustsUndesiredAuthority(
-      desiredAuthorities,
-      certificateStatusOf(desiredAuthorities, authority, { bundle: certificate }),
-    ),
+    trustsObsoleteCa(desiredAuthorities, certificateStatusOf(desiredAuthorities, authority, { bundle: certificate })),
   );
-  const recorded = (await readFileOrEmpty(guest, removedAuthoritiesFile)).split("\n").filter(Boolean);
+  const recorded = (await readFileOrEmpty(guest, removedCaChecksumsFile)).split("\n").filter(Boolean);
   const checksums = [...new Set([...recorded, ...dropped.map(certificateChecksum)])];
-  await guest.write(removedAuthoritiesFile, `${checksums.join("\n")}\n`);
+  await guest.write(removedCaChecksumsFile, `${checksums.join("\n")}\n`);
 }
 
 /** Returns the option file of another serving member, or an empty string if there is none. */
@@ -254,7 +254,7 @@ async function readPeerOptions(cluster: GaleraContext, { name }: Member): Promis
     allMemberNames(cluster).filter((each) => each !== name),
   );
   if (peer === undefined) return "";
-  const guest = await guestOf(cluster, peer);
+  const guest = await connectToMember(cluster, peer);
   return readFileOrEmpty(guest, guest.vendor.optionsFile);
 }
 
@@ -292,7 +292,7 @@ async function versionLacksOption(
   options: string,
 ): Promise<boolean> {
   const versions = await Promise.all(
-    [guest, await guestOf(cluster, peer)].map((each) =>
+    [guest, await connectToMember(cluster, peer)].map((each) =>
       findInstalledMajorVersion([Promise.resolve(each)], each.vendor.server),
     ),
   );
@@ -300,7 +300,7 @@ async function versionLacksOption(
   // The peer's plugins are loaded too, because their options would otherwise be reported as unknown.
   const rejection = await validateOptionsOnServer(
     guest,
-    await withInstalledPlugins(await guestOf(cluster, peer), options),
+    await addInstalledPluginsToOptions(await connectToMember(cluster, peer), options),
   );
   return rejection !== undefined && /unknown (variable|option)/.test(rejection);
 }

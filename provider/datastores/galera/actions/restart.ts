@@ -1,15 +1,15 @@
 import { TimedOut } from "../../../errors";
 import { recordDataVersionScript } from "../../../guest/guard";
-import { appliedSettingsWithoutRestart } from "../../../guest/unresponsive";
+import { didReconfigureWithoutRestart } from "../../../guest/unresponsive";
 import { allMemberNames } from "../../../member/runContext";
-import { runOneAtATime, memoizePerStep } from "../../../member/stepCoordination";
-import { fetchUpgrade } from "../../../member/upgrade";
+import { runOneMemberAtATime, memoizePerStep } from "../../../member/stepCoordination";
+import { downloadPendingUpgrade } from "../../../member/upgrade";
 import type { Step } from "../../../planning/step";
 import { memberNamesOf, type Member } from "../../../planning/spec";
 import { serverPackagesOf } from "../settings/configuration";
 import {
   waitUntilSynced,
-  waitForExactMembers,
+  waitUntilMembershipMatches,
   findServingMembers,
   startTimeoutSeconds,
   type GaleraContext,
@@ -17,34 +17,34 @@ import {
 import {
   needsMajorUpgrade,
   refuseIfMissedWritesNotCached,
-  refuseIfWriteCacheTooSmall,
-  logWriteCacheCapacity,
+  refuseIfGcacheTooSmall,
+  logGcacheCapacity,
 } from "../join/incremental";
-import { join } from "../join/join";
-import { observe, quorumRecoverySeconds } from "../observe";
+import { joinMemberToCluster } from "../join/join";
+import { observeMemberStatus, quorumRecoverySeconds } from "../observe";
 import type { Action } from "../plan";
-import { applyConfiguration, installUnitGuards, type ActionHandler } from "./prepare";
-import { tryRestoreRootLogin, restartWithRootReset } from "../accounts/rootAccess";
+import { applyConfiguration, installSystemdStartChecks, type ActionHandler } from "./prepare";
+import { tryRestoreRootLogin, restartToResetRootLogin } from "../accounts/rootAccess";
 import { databaseUnitState, wsrepStatusOf } from "../sql";
-import { normalStartScript, startSingleMemberCluster } from "./start";
-import { stop } from "./stop";
+import { startWithoutBootstrapScript, startSingleMemberCluster } from "./start";
+import { stopDatabase } from "./stop";
 import { recordTableVersionScript } from "../upgrade/tables";
-import { guestOf, type GaleraGuest } from "../guest";
+import { connectToMember, type GaleraGuest } from "../guest";
 
 /**
  * Restarts a member. If the step exists because root is locked out, it first tries to restore root's access through
  * another account. The member is then restarted, with a reset of root's access, only if that fails.
  */
-export const restart: ActionHandler = async (cluster, member, step) => {
+export const restartMember: ActionHandler = async (cluster, member, step) => {
   if (step?.argument !== "locked") return stopAndStart(cluster, member, step);
-  const guest = await guestOf(cluster, member.name);
+  const guest = await connectToMember(cluster, member.name);
   if (!(await tryRestoreRootLogin(guest, cluster.passwords)))
-    await restartWithRootReset(guest, () => stopAndStart(cluster, member, step));
+    await restartToResetRootLogin(guest, () => stopAndStart(cluster, member, step));
 };
 
 /** Changes the flavor of a member's server. A running database is stopped first, and started again afterwards. */
-export const resize: ActionHandler = async (cluster, member, step) =>
-  step?.argument === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
+export const resizeMemberServer: ActionHandler = async (cluster, member, step) =>
+  step?.argument === "idle" ? cluster.resize!(member) : restartMember(cluster, member, step);
 
 /**
  * Stops a member and starts it again, which applies its pending options. First waits until all members are in the
@@ -54,18 +54,18 @@ export const resize: ActionHandler = async (cluster, member, step) =>
  * remaining ones stay down.
  */
 const stopAndStart: ActionHandler = async (cluster, member, step = { do: "restart", on: [member.name] }) => {
-  const guest = await guestOf(cluster, member.name);
+  const guest = await connectToMember(cluster, member.name);
   if (step.argument === "silent" && (await needsNoRestart(cluster, member))) return;
   const isSilent = step.argument === "silent" || (await isUnresponsive(guest));
   const present = isSilent
     ? await waitForServingMembers(cluster, guest)
     : await memoizePerStep(step, "serving members", () => waitForAllMembers(cluster, guest));
-  await logWriteCacheCapacity(cluster, member);
+  await logGcacheCapacity(cluster, member);
   // The unit may be from an older release, which does not record the options that the server starts with.
-  await installUnitGuards(guest);
+  await installSystemdStartChecks(guest);
   // Repairing an unresponsive server must not depend on a package repository, so a later restart upgrades it.
-  const upgrade = isSilent ? undefined : await fetchUpgrade(cluster, member, serverPackagesOf(guest));
-  await stop(cluster, member);
+  const upgrade = isSilent ? undefined : await downloadPendingUpgrade(cluster, member, serverPackagesOf(guest));
+  await stopDatabase(cluster, member);
   const failure = await upgrade?.();
   if (step.do === "resize") await resizeStoppedServer(cluster, member);
   await rejoinCluster(cluster, member, step, { present, isSilent });
@@ -82,13 +82,18 @@ async function rejoinCluster(
   const others = present.filter((name) => name !== member.name);
   if (others.length === 0 && allMemberNames(cluster).length > 1) return startWithoutServingPeers(cluster, member);
   if (others.length === 0) await startSingleMemberCluster(cluster, member);
-  else await runOneAtATime(step, member.name, () => join(cluster, member));
+  else await runOneMemberAtATime(step, member.name, () => joinMemberToCluster(cluster, member));
   // In a batch, the last member to rejoin has already waited for all the others.
   if (step.on.length > 1) return;
-  await waitUntilSynced(cluster, isSilent ? [...present, member.name] : present, await guestOf(cluster, member.name), {
-    seconds: startTimeoutSeconds,
-    exactly: !isSilent,
-  });
+  await waitUntilSynced(
+    cluster,
+    isSilent ? [...present, member.name] : present,
+    await connectToMember(cluster, member.name),
+    {
+      seconds: startTimeoutSeconds,
+      exactly: !isSilent,
+    },
+  );
 }
 
 /**
@@ -98,8 +103,8 @@ async function rejoinCluster(
  * A response alone is not enough, because a server that is close to a limit responds intermittently.
  */
 async function needsNoRestart(cluster: GaleraContext, member: Member): Promise<boolean> {
-  const guest = await guestOf(cluster, member.name);
-  if ((await wsrepStatusOf(guest)) && (await appliedSettingsWithoutRestart(guest, applyConfiguration(cluster, member))))
+  const guest = await connectToMember(cluster, member.name);
+  if ((await wsrepStatusOf(guest)) && (await didReconfigureWithoutRestart(guest, applyConfiguration(cluster, member))))
     return true;
   return (await databaseUnitState(guest)) !== "active";
 }
@@ -114,7 +119,7 @@ const isUnresponsive = async (guest: GaleraGuest): Promise<boolean> =>
  */
 async function waitForAllMembers(cluster: GaleraContext, logGuest: GaleraGuest): Promise<string[]> {
   const present = await findServingMembers(cluster, allMemberNames(cluster));
-  await waitForExactMembers(cluster, [...new Set([...present, ...memberNamesOf(cluster.spec)])], logGuest);
+  await waitUntilMembershipMatches(cluster, [...new Set([...present, ...memberNamesOf(cluster.spec)])], logGuest);
   return present;
 }
 
@@ -136,7 +141,7 @@ async function waitForServingMembers(cluster: GaleraContext, logGuest: GaleraGue
  * start the database. A single-member cluster needs a bootstrap instead of a normal start.
  */
 async function resizeStoppedServer(cluster: GaleraContext, member: Member): Promise<void> {
-  const guest = await guestOf(cluster, member.name);
+  const guest = await connectToMember(cluster, member.name);
   await guest.run(`systemctl disable --quiet ${guest.vendor.unit}`);
   await cluster.resize!(member);
 }
@@ -147,8 +152,8 @@ async function resizeStoppedServer(cluster: GaleraContext, member: Member): Prom
  */
 async function startWithoutServingPeers(cluster: GaleraContext, { name }: Member): Promise<void> {
   // A resize reboots the server, so the earlier connection to the guest is no longer valid.
-  const guest = await guestOf(cluster, name);
-  await guest.run(normalStartScript(guest));
+  const guest = await connectToMember(cluster, name);
+  await guest.run(startWithoutBootstrapScript(guest));
   try {
     await waitUntilSynced(cluster, [name], guest, { seconds: quorumRecoverySeconds });
   } catch (error) {
@@ -160,24 +165,28 @@ async function startWithoutServingPeers(cluster: GaleraContext, { name }: Member
  * Stops a member and rebuilds its server from the image. Before a major upgrade, it records two versions on the data
  * volume: the server version that last opened the data, and the version of the system tables.
  */
-export const rebuild: ActionHandler = async (cluster, member, step = { do: "rebuild", on: [member.name] }) => {
-  const guest = await guestOf(cluster, member.name);
+export const rebuildMemberServer: ActionHandler = async (
+  cluster,
+  member,
+  step = { do: "rebuild", on: [member.name] },
+) => {
+  const guest = await connectToMember(cluster, member.name);
   const isMajorUpgrade = await needsMajorUpgrade(cluster, member);
   if (step.argument !== "idle") {
     await memoizePerStep(step, "serving members", () => waitForAllMembers(cluster, guest));
-    await logWriteCacheCapacity(cluster, member);
-    if (isMajorUpgrade) await refuseIfWriteCacheTooSmall(cluster, member);
-    await installUnitGuards(guest);
-    await stop(cluster, member);
+    await logGcacheCapacity(cluster, member);
+    if (isMajorUpgrade) await refuseIfGcacheTooSmall(cluster, member);
+    await installSystemdStartChecks(guest);
+    await stopDatabase(cluster, member);
   } else if (isMajorUpgrade) {
-    const status = await observe(cluster, member);
+    const status = await observeMemberStatus(cluster, member);
     await refuseIfMissedWritesNotCached(
       cluster,
       member,
       status,
       await findServingMembers(cluster, allMemberNames(cluster)),
     );
-    await installUnitGuards(guest);
+    await installSystemdStartChecks(guest);
   }
   if (isMajorUpgrade)
     await guest.run(

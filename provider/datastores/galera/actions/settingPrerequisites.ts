@@ -4,8 +4,8 @@ import { isUnitDown } from "../../../guest/unit";
 import { mountPoint } from "../../../guest/volume";
 import { dataPath } from "../settings/configuration";
 import { checkImmutableOptions } from "../settings/initialization";
-import { changedSettings, parseSettings, settingValueIn } from "../settings/settings";
-import { rootClientCommand, query, databaseUnitState } from "../sql";
+import { changedSettings, parseSettings, settingValueInOptionsFile } from "../settings/settings";
+import { rootSqlClientCommand, querySqlAsRoot, databaseUnitState } from "../sql";
 import type { GaleraGuest } from "../guest";
 
 /** Settings whose value is a file path, or a prefix for file paths. */
@@ -41,7 +41,7 @@ function pathsInOptions(options: string): { setting: string; file: string; folde
   return [...parseSettings(options).keys()]
     .filter((setting) => fileSettings.has(setting) || folderSettings.has(setting))
     .flatMap((setting) => {
-      const value = settingValueIn(options, setting);
+      const value = settingValueInOptionsFile(options, setting);
       if (value === undefined || !value.startsWith("/") || posix.dirname(posix.resolve(value)) === dataPath) return [];
       if (folderSettings.has(setting))
         return value.split(":").map((path) => ({ setting, file: "", folder: posix.resolve(path) }));
@@ -94,7 +94,7 @@ async function ensureTimeZone(guest: GaleraGuest, zone: string, willReceiveData:
   if (problem !== undefined) return problem;
   guest.log("loading the time zone tables");
   await guest.run(
-    `mariadb-tzinfo-to-sql --skip-write-binlog ${zoneinfoFolder} 2>/dev/null | ${rootClientCommand(guest)} --connect-timeout=5 mysql`,
+    `mariadb-tzinfo-to-sql --skip-write-binlog ${zoneinfoFolder} 2>/dev/null | ${rootSqlClientCommand(guest)} --connect-timeout=5 mysql`,
   );
   return (await knowsTimeZone(guest, zone))
     ? undefined
@@ -128,7 +128,7 @@ async function findTimeZoneInData(guest: GaleraGuest, zone: string): Promise<str
  * block the change. That server gets the setting at its next start.
  */
 const knowsTimeZone = (guest: GaleraGuest, zone: string): Promise<boolean> =>
-  query(guest, `SELECT CONVERT_TZ('2000-01-01', '+00:00', '${zone.replace(/['\\]/g, "")}') IS NOT NULL`).then(
+  querySqlAsRoot(guest, `SELECT CONVERT_TZ('2000-01-01', '+00:00', '${zone.replace(/['\\]/g, "")}') IS NOT NULL`).then(
     (output) => output.trim() !== "0",
     () => true,
   );
@@ -139,8 +139,8 @@ const knowsTimeZone = (guest: GaleraGuest, zone: string): Promise<boolean> =>
  */
 async function refuseImmutableChange(guest: GaleraGuest, before: string, options: string): Promise<void> {
   const change = checkImmutableOptions(
-    (name) => settingValueIn(before, name),
-    (name) => settingValueIn(options, name),
+    (name) => settingValueInOptionsFile(before, name),
+    (name) => settingValueInOptionsFile(options, name),
   );
   if (change !== undefined && (await guest.probe(sh`[ ! -e ${dataPath}/ibdata1 ] || echo yes`)) !== "")
     throw new Error(`${guest.name}: ${change}`);
@@ -162,7 +162,7 @@ export async function ensureSettingPrerequisites(
 ): Promise<void> {
   if (before !== "") await refuseImmutableChange(guest, before, options);
   const problems = await createFolders(guest, options);
-  const zone = settingValueIn(options, "default_time_zone");
+  const zone = settingValueInOptionsFile(options, "default_time_zone");
   const isNamed = zone !== undefined && !/^(system|[+-]\d+:\d+)$/i.test(zone);
   const zoneProblem = isNamed ? await ensureTimeZone(guest, zone, peerOptions !== "") : undefined;
   if (zoneProblem !== undefined) problems.set("default_time_zone", zoneProblem);

@@ -1,24 +1,24 @@
 import type { GaleraContext } from "./gates";
-import { guestOf } from "../guest";
+import { connectToMember } from "../guest";
 import { galeraGroupName } from "../settings/groupName";
-import { execute, query } from "../sql";
+import { executeSqlAsRoot, querySqlAsRoot } from "../sql";
 
 /**
  * Shortens `wsrep_cluster_name` if it is too long for other members to join. This applies only while exactly one member
  * is running. The data and its state UUID are kept, but client connections are closed.
  */
-export async function shortenGroupName(context: GaleraContext, running: string[]): Promise<void> {
+export async function shortenWsrepClusterName(context: GaleraContext, running: string[]): Promise<void> {
   const { cluster } = context.spec.owner;
   const [onlyMember, ...others] = running;
   if (galeraGroupName(cluster) === cluster || onlyMember === undefined || others.length > 0) return;
-  const guest = await guestOf(context, onlyMember);
-  const group = (await query(guest, "SELECT @@GLOBAL.wsrep_cluster_name")).trim();
+  const guest = await connectToMember(context, onlyMember);
+  const group = (await querySqlAsRoot(guest, "SELECT @@GLOBAL.wsrep_cluster_name")).trim();
   if (group !== cluster) return;
   guest.log(
     `renaming the Galera group to ${galeraGroupName(cluster)}, because members cannot join a group whose name has ${group.length} bytes. Clients must reconnect`,
   );
   // One statement sets both variables, so that a dropped connection cannot leave only one of them changed.
-  await execute(
+  await executeSqlAsRoot(
     guest,
     `SET GLOBAL wsrep_cluster_name = '${galeraGroupName(cluster)}', GLOBAL wsrep_cluster_address = 'gcomm://';`,
   );

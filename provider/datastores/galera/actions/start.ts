@@ -1,24 +1,24 @@
 import { Refused } from "../../../errors";
-import { allowStartScript, syncTransferScriptPath } from "../../../guest/guard";
+import { allowUnverifiedStartScript, flushStateTransferScriptPath } from "../../../guest/guard";
 import { sh, enableUnitScript } from "../../../guest/shell";
 import { isUnitConfirmedStopped } from "../../../guest/unit";
-import { observeDataVolume, writeMarker, clearStoppedMark } from "../../../guest/volume";
+import { observeDataVolume, writeVolumeMarker, clearMemberStoppedMark } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
 import type { Member } from "../../../planning/spec";
 import {
   dataPath,
-  evictedMarkerFile,
-  noStateUuidCondition,
+  memberEvictedFlagFile,
+  stateUuidMissingShellTest,
   recoveredPositionFile,
-  unsecuredMarkerFile,
+  accountsPendingFlagFile,
 } from "../settings/configuration";
 import { waitUntilSynced, startTimeoutSeconds, type GaleraContext } from "./gates";
 import { initializeDataScript as makeData } from "../settings/initialization";
 import type { ActionHandler } from "./prepare";
-import { bootstrapUnit, closePromiseScript, takeOverRecovery } from "../recovery/promise";
+import { bootstrapSystemdUnitName, closeBootstrapVoteScript, cancelOngoingAutoRecovery } from "../recovery/promise";
 import { databaseUnitState } from "../sql";
-import { upgradeTables } from "../upgrade/tables";
-import { guestOf, type GaleraGuest } from "../guest";
+import { upgradeTablesOffline } from "../upgrade/tables";
+import { connectToMember, type GaleraGuest } from "../guest";
 
 const newDataPath = `${dataPath}.new`;
 
@@ -33,9 +33,9 @@ if [ ! -e ${dataPath} ]; then
   rm -rf ${newDataPath}`,
     makeData(guest, newDataPath),
     sh`
-  touch ${newDataPath}/${unsecuredMarkerFile}; sync -f ${newDataPath}; mv -T ${newDataPath} ${dataPath}
+  touch ${newDataPath}/${accountsPendingFlagFile}; sync -f ${newDataPath}; mv -T ${newDataPath} ${dataPath}
 fi
-${syncTransferScriptPath}`,
+${flushStateTransferScriptPath}`,
   ].join("");
 
 const requireDataScript = sh`
@@ -48,7 +48,7 @@ const requireDataScript = sh`
  * The script also deletes the gcache, so that no member joins by incremental transfer (IST). After such a crash, the
  * data may contain one statement more than its seqno says.
  */
-export const restoreStateUuidScript = `if [ ! -e ${dataPath}/${unsecuredMarkerFile} ] && ${noStateUuidCondition}; then
+export const restoreStateUuidScript = `if [ ! -e ${dataPath}/${accountsPendingFlagFile} ] && ${stateUuidMissingShellTest}; then
   history=$(grep -oE '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}:[0-9]+' ${recoveredPositionFile} | tail -n 1 | cut -d : -f 1) || { echo "nobody tells to which history these data belong" >&2; exit 1; }
   printf '# GALERA saved state\\nversion: 2.1\\nuuid:    %s\\nseqno:   -1\\nsafe_to_bootstrap: 1\\n' "$history" >${dataPath}/grastate.dat
   chown mysql:mysql ${dataPath}/grastate.dat
@@ -71,21 +71,21 @@ export const clearBootstrapFlagsScript =
  */
 const bootstrapScript = (
   guest: GaleraGuest,
-): string => sh`systemctl reset-failed ${guest.vendor.unit} ${bootstrapUnit} 2>/dev/null || true
-timeout ${startTimeoutSeconds} systemd-run --quiet --collect --wait --unit=${bootstrapUnit} galera_new_cluster || true`;
+): string => sh`systemctl reset-failed ${guest.vendor.unit} ${bootstrapSystemdUnitName} 2>/dev/null || true
+timeout ${startTimeoutSeconds} systemd-run --quiet --collect --wait --unit=${bootstrapSystemdUnitName} galera_new_cluster || true`;
 
 /** Returns a script that starts a member normally, so that it joins an existing cluster and never bootstraps one. */
-export function normalStartScript(guest: GaleraGuest): string {
+export function startWithoutBootstrapScript(guest: GaleraGuest): string {
   const { unit } = guest.vendor;
-  return `${allowStartScript}\n${closePromiseScript}\nsystemctl reset-failed ${unit} 2>/dev/null || true; systemctl start --no-block ${unit}`;
+  return `${allowUnverifiedStartScript}\n${closeBootstrapVoteScript}\nsystemctl reset-failed ${unit} 2>/dev/null || true; systemctl start --no-block ${unit}`;
 }
 
 /** Starts a new cluster. */
-export const bootstrap: ActionHandler = (cluster, member, step) =>
+export const bootstrapNewCluster: ActionHandler = (cluster, member, step) =>
   startCluster(cluster, member, initializeDataScript, step?.argument);
 
 /** Restarts the cluster from the member with the newest data, or from the member that the operator chose. */
-export const recover: ActionHandler = (cluster, member, step) =>
+export const recoverClusterFromMember: ActionHandler = (cluster, member, step) =>
   startCluster(cluster, member, () => requireDataScript, step?.argument);
 
 /** Restarts a cluster whose only member was just stopped. */
@@ -104,19 +104,19 @@ async function startCluster(
   prepareDataScript: (guest: GaleraGuest) => string,
   abandonedJson?: string,
 ): Promise<void> {
-  const guest = await guestOf(cluster, member.name);
+  const guest = await connectToMember(cluster, member.name);
   await refuseIfAnyMemberIsUp(cluster);
-  await upgradeTables(guest);
-  await takeOverRecovery(cluster);
+  await upgradeTablesOffline(guest);
+  await cancelOngoingAutoRecovery(cluster);
   // The upgrade may have taken hours, in which another member may have started.
   await refuseIfAnyMemberIsUp(cluster);
-  await clearStoppedMark(guest, cluster.spec.owner, member);
+  await clearMemberStoppedMark(guest, cluster.spec.owner, member);
   if (abandonedJson !== undefined) await recordForcedRecovery(cluster, member, abandonedJson);
   const commands = [
     prepareDataScript(guest),
-    allowStartScript,
+    allowUnverifiedStartScript,
     restoreStateUuidScript,
-    `rm -f ${dataPath}/${evictedMarkerFile}`,
+    `rm -f ${dataPath}/${memberEvictedFlagFile}`,
     markSafeToBootstrapScript,
     enableUnitScript(guest.vendor.unit),
     bootstrapScript(guest),
@@ -128,7 +128,7 @@ async function startCluster(
 /** Refuses to bootstrap while any member is up, because writes accepted by a second cluster would be lost. */
 async function refuseIfAnyMemberIsUp(cluster: GaleraContext): Promise<void> {
   for (const name of allMemberNames(cluster)) {
-    const guest = await guestOf(cluster, name);
+    const guest = await connectToMember(cluster, name);
     const state = await databaseUnitState(guest);
     if (!isUnitConfirmedStopped(state))
       throw new Refused(
@@ -149,11 +149,11 @@ async function recordForcedRecovery(cluster: GaleraContext, member: Member, aban
   const { spec, leaving } = cluster;
   const chosenOver: Record<string, string> = JSON.parse(abandonedJson);
   for (const other of [...spec.members, ...leaving].filter(({ name }) => name in chosenOver)) {
-    const guest = await guestOf(cluster, other.name);
+    const guest = await connectToMember(cluster, other.name);
     const [{ disk, mounted, hasHadData }] = await observeDataVolume(guest, spec.owner, other, ":");
-    if (disk === "ours" && mounted) await writeMarker(guest, spec.owner, other, { hasHadData, left: true });
+    if (disk === "ours" && mounted) await writeVolumeMarker(guest, spec.owner, other, { hasHadData, left: true });
   }
-  const guest = await guestOf(cluster, member.name);
+  const guest = await connectToMember(cluster, member.name);
   const [{ hasHadData }] = await observeDataVolume(guest, spec.owner, member, ":");
-  await writeMarker(guest, spec.owner, member, { hasHadData, left: false, chosenOver });
+  await writeVolumeMarker(guest, spec.owner, member, { hasHadData, left: false, chosenOver });
 }

@@ -1,15 +1,15 @@
 import { TimedOut } from "../../../errors";
-import { eventually } from "../../../eventually";
+import { waitUntil } from "../../../waiting";
 import { isUnitConfirmedStopped } from "../../../guest/unit";
 import { recordEvictionScript } from "../join/eviction";
 import { abortStartTimeoutSeconds, stopTimeoutSeconds } from "./gates";
 import type { ActionHandler } from "./prepare";
 import { hasDatabaseStarted, databaseUnitState, wsrepStatusOf } from "../sql";
-import { guestOf, type GaleraGuest } from "../guest";
+import { connectToMember, type GaleraGuest } from "../guest";
 
 /** Stops a member's database server, even if it is in a restart loop. */
-export const stop: ActionHandler = async (cluster, { name }) => {
-  const guest = await guestOf(cluster, name);
+export const stopDatabase: ActionHandler = async (cluster, { name }) => {
+  const guest = await connectToMember(cluster, name);
   // Only a running server reports that it was evicted as inconsistent, so record that now. The systemd unit's stop hook
   // does the same, but units from older releases of this package lack the hook.
   if ((await wsrepStatusOf(guest))?.local_state_comment === "Inconsistent") await guest.run(recordEvictionScript);
@@ -24,7 +24,7 @@ export const stop: ActionHandler = async (cluster, { name }) => {
 };
 
 const waitUntilStopped = (guest: GaleraGuest, seconds: number): Promise<void> =>
-  eventually(`${guest.vendor.title} on ${guest.name} to stop`, { seconds, log: guest.log }, async () => {
+  waitUntil(`${guest.vendor.title} on ${guest.name} to stop`, { seconds, log: guest.log }, async () => {
     const state = await databaseUnitState(guest);
     return isUnitConfirmedStopped(state) ? true : `the server is ${state}`;
   });

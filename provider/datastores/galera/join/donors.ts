@@ -2,7 +2,7 @@ import { Refused } from "../../../errors";
 import type { Member } from "../../../planning/spec";
 import type { GaleraContext } from "../actions/gates";
 import { wsrepStatusOf } from "../sql";
-import { guestOf } from "../guest";
+import { connectToMember } from "../guest";
 
 /**
  * Returns the value of `wsrep_sst_donor` for a joining member. Members with the fewest client writes come first,
@@ -41,7 +41,7 @@ const isPrefixOfAnother = (name: string, names: string[]): boolean =>
 /** Sorts members by client writes, fewest first: by the bytes written between two samples, then by the total. */
 async function sortedByWrites(cluster: GaleraContext, members: string[]): Promise<string[]> {
   const bytesWritten = async (name: string) =>
-    Number((await wsrepStatusOf(await guestOf(cluster, name)))?.replicated_bytes ?? 0);
+    Number((await wsrepStatusOf(await connectToMember(cluster, name)))?.replicated_bytes ?? 0);
   const before = await Promise.all(members.map(bytesWritten));
   const after = await Promise.all(members.map(bytesWritten));
   return members

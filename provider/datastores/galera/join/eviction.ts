@@ -1,8 +1,8 @@
 import { sh } from "../../../guest/shell";
-import { dataPath, evictedMarkerFile } from "../settings/configuration";
+import { dataPath, memberEvictedFlagFile } from "../settings/configuration";
 import type { GaleraGuest } from "../guest";
 
-const markerFile = `${dataPath}/${evictedMarkerFile}`;
+const markerFile = `${dataPath}/${memberEvictedFlagFile}`;
 const scriptPath = "/usr/local/lib/datastores/note-exclusion";
 
 /** Shell commands that record that the cluster evicted this member because its data is inconsistent. */
@@ -15,7 +15,7 @@ export const printIfEvictedScript = sh`[ ! -e ${markerFile} ] || echo differs`;
  * it stops the server, because only a running server reports an eviction. The query has a timeout, because a hung
  * server never responds.
  */
-export const evictionStopHook = (guest: GaleraGuest): { path: string; text: string } => ({
+export const evictionCheckOnStopScript = (guest: GaleraGuest): { path: string; text: string } => ({
   path: scriptPath,
   text: `#!/bin/sh
 timeout 10 ${guest.vendor.client} --connect-timeout=2 --batch --execute="SHOW GLOBAL STATUS LIKE 'wsrep_local_state_comment'" | grep -q Inconsistent || exit 0
@@ -28,7 +28,7 @@ ${recordEvictionScript}
  * A start would trigger a full state transfer and overwrite what may be the only copy of some rows. `pulumi up` moves
  * the data aside first, and then starts the member.
  */
-export const evictionGuardLines = [
+export const unitLinesBlockingEvictedStart = [
   `ExecCondition=+/bin/sh -c '[ ! -e ${markerFile} ] || { echo "not started: the others excluded it, and its rows may be the only copy: the next pulumi up keeps them and starts it"; exit 1; }'`,
   `ExecStop=-+${scriptPath}`,
 ];

@@ -3,9 +3,9 @@ import { parseMajorVersion, readInstalledVersion } from "../../../guest/packages
 import { isOlderVersion, recreateMemberAdvice } from "../../../planning/versions";
 import type { Member } from "../../../planning/spec";
 import type { GaleraContext } from "../actions/gates";
-import { isKnownUuid, type Status } from "../status";
-import { execute, query, wsrepStatusOf, type WsrepStatus } from "../sql";
-import { guestOf, otherGuestsOf, type GaleraGuest } from "../guest";
+import { isNonZeroUuid, type Status } from "../status";
+import { executeSqlAsRoot, querySqlAsRoot, wsrepStatusOf, type WsrepStatus } from "../sql";
+import { connectToMember, connectToOtherMembers, type GaleraGuest } from "../guest";
 
 /** The expected downtime, in seconds, for rebuilding a member's server and installing its packages. */
 const rebuildSeconds = 900;
@@ -19,7 +19,7 @@ const [firstVersionThatCopiesTables, copyBytesPerSecond] = ["11.5", 10 * 2 ** 20
 
 /** Returns the size in bytes of a member's write-set cache (Galera parameters: gcache.size). */
 async function cacheSizeBytes(guest: GaleraGuest): Promise<number> {
-  const options = await query(guest, "SHOW GLOBAL VARIABLES LIKE 'wsrep_provider_options'");
+  const options = await querySqlAsRoot(guest, "SHOW GLOBAL VARIABLES LIKE 'wsrep_provider_options'");
   const [, size = "0", unit = ""] = /gcache\.size = (\d+)([KMGT]?)/.exec(options) ?? [];
   return Number(size) * 1024 ** ["", ..."KMGT"].indexOf(unit);
 }
@@ -50,7 +50,7 @@ interface CacheCapacity {
 
 /** Measures the gcache capacity of all members except the named one. Returns undefined if none of them responds. */
 async function measureCacheCapacity(cluster: GaleraContext, name: string): Promise<CacheCapacity | undefined> {
-  const guests = await otherGuestsOf(cluster, name);
+  const guests = await connectToOtherMembers(cluster, name);
   const startTime = Date.now();
   const views = await Promise.all(guests.map(wsrepStatusOf));
   const responding = guests.filter((_, index) => views[index] !== undefined);
@@ -74,8 +74,8 @@ const totalWriteBytes = (view: WsrepStatus | undefined): number =>
  * Logs how long a member can be down and still catch up from the gcache of the other members. After that time it needs
  * a full state transfer. A failed measurement is only logged.
  */
-export async function logWriteCacheCapacity(cluster: GaleraContext, { name }: Member): Promise<void> {
-  const { log } = await guestOf(cluster, name);
+export async function logGcacheCapacity(cluster: GaleraContext, { name }: Member): Promise<void> {
+  const { log } = await connectToMember(cluster, name);
   try {
     const capacity = await measureCacheCapacity(cluster, name);
     if (capacity) log(describeCapacity(capacity));
@@ -97,7 +97,8 @@ const installedMajorVersion = async (guest: GaleraGuest): Promise<string | undef
 /** Checks whether a member has a major version installed that differs from the desired one. */
 export async function needsMajorUpgrade(cluster: GaleraContext, { name }: Member): Promise<boolean> {
   const { version } = cluster.spec.options;
-  const installed = version === undefined ? undefined : await installedMajorVersion(await guestOf(cluster, name));
+  const installed =
+    version === undefined ? undefined : await installedMajorVersion(await connectToMember(cluster, name));
   return installed !== undefined && installed !== version;
 }
 
@@ -111,7 +112,7 @@ async function estimateTableCopySeconds(guest: GaleraGuest, to: string): Promise
   )
     return 0;
   // This query opens every table, which can exceed the timeout of a probe.
-  const bytes = await execute(
+  const bytes = await executeSqlAsRoot(
     guest,
     "SELECT COALESCE(SUM(DATA_LENGTH + INDEX_LENGTH), 0) FROM information_schema.TABLES WHERE TABLE_TYPE = 'SYSTEM VERSIONED'",
   );
@@ -122,8 +123,11 @@ async function estimateTableCopySeconds(guest: GaleraGuest, to: string): Promise
  * Refuses to stop a member for a major upgrade if the gcache of the other members may be too small for the writes that
  * it will miss. The member would then need a full state transfer across major versions, which is not supported.
  */
-export async function refuseIfWriteCacheTooSmall(cluster: GaleraContext, { name }: Member): Promise<void> {
-  const copySeconds = await estimateTableCopySeconds(await guestOf(cluster, name), cluster.spec.options.version!);
+export async function refuseIfGcacheTooSmall(cluster: GaleraContext, { name }: Member): Promise<void> {
+  const copySeconds = await estimateTableCopySeconds(
+    await connectToMember(cluster, name),
+    cluster.spec.options.version!,
+  );
   const downtimeSeconds = rebuildSeconds + copySeconds;
   const capacity = await measureCacheCapacity(cluster, name);
   if (!capacity || capacity.seconds >= downtimeSeconds) return;
@@ -145,13 +149,15 @@ export async function refuseIfWriteCacheTooSmall(cluster: GaleraContext, { name 
 
 /** Queries these members for the lowest seqno from which they can still send an incremental transfer (IST). */
 const fetchOldestUsablePosition = async (cluster: GaleraContext, members: string[]): Promise<number> =>
-  oldestUsablePosition(await Promise.all(members.map(async (name) => wsrepStatusOf(await guestOf(cluster, name)))));
+  oldestUsablePosition(
+    await Promise.all(members.map(async (name) => wsrepStatusOf(await connectToMember(cluster, name)))),
+  );
 
 /** Checks whether a stopped member can catch up by IST from a gcache that starts at the seqno `from`. */
 const canCatchUpIncrementally = (status: Status, from: number): boolean =>
   status.is === "down" &&
   status.data.is === "whole" &&
-  isKnownUuid(status.data.uuid) &&
+  isNonZeroUuid(status.data.uuid) &&
   status.data.seqno >= 0 &&
   status.data.seqno >= from;
 
@@ -167,9 +173,9 @@ export async function findEligibleDonors(
   status: Status,
   running: string[],
 ): Promise<string[]> {
-  const joinerVersion = await installedMajorVersion(await guestOf(cluster, name));
+  const joinerVersion = await installedMajorVersion(await connectToMember(cluster, name));
   const versions = await Promise.all(
-    running.map(async (other) => installedMajorVersion(await guestOf(cluster, other))),
+    running.map(async (other) => installedMajorVersion(await connectToMember(cluster, other))),
   );
   const sameVersion = running.filter((_, index) => versions[index] === joinerVersion);
   if (
@@ -197,7 +203,7 @@ export async function refuseIfMissedWritesNotCached(
   running: string[],
 ): Promise<void> {
   const versions = await Promise.all(
-    running.map(async (other) => installedMajorVersion(await guestOf(cluster, other))),
+    running.map(async (other) => installedMajorVersion(await connectToMember(cluster, other))),
   );
   if (
     running.length === 0 ||

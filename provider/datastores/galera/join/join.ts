@@ -1,53 +1,53 @@
 import { Refused } from "../../../errors";
-import { allowStartScript, transferSyncedCondition } from "../../../guest/guard";
+import { allowUnverifiedStartScript, stateTransferFlushedCondition } from "../../../guest/guard";
 import { sh, enableUnitScript } from "../../../guest/shell";
 import { isUnitConfirmedStopped } from "../../../guest/unit";
-import { observeDataVolume, writeMarker, mountPoint } from "../../../guest/volume";
+import { observeDataVolume, writeVolumeMarker, mountPoint } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
 import { refuseIfVersionDiffersFromCluster } from "../../../member/versions";
 import type { Member } from "../../../planning/spec";
 import { hasUnreadableData, moveDataAside, moveUnreadableDataAside } from "./moveAside";
 import { dataPath as data, serverPackagesOf, stateTransferIndicatorFile } from "../settings/configuration";
-import { copyInitialData } from "./initialCopy";
+import { copyDataToNewMember } from "./initialCopy";
 import { chooseDonors } from "./donors";
 import { printIfEvictedScript } from "./eviction";
-import { waitUntilSynced, waitUntilFlushed, findServingMembers, type GaleraContext } from "../actions/gates";
+import { waitUntilSynced, waitUntilDataIsOnDisk, findServingMembers, type GaleraContext } from "../actions/gates";
 import { findEligibleDonors } from "./incremental";
-import { observe } from "../observe";
+import { observeMemberStatus } from "../observe";
 import type { ActionHandler } from "../actions/prepare";
-import { closePromiseScript } from "../recovery/promise";
-import { shortenGroupName } from "../actions/shortenGroupName";
-import { checkNoMemberIsAhead } from "../rules";
+import { closeBootstrapVoteScript } from "../recovery/promise";
+import { shortenWsrepClusterName } from "../actions/shortenGroupName";
+import { checkNoMemberHasNewerWrites } from "../rules";
 import type { Status } from "../status";
 import { databaseUnitState } from "../sql";
 import { clearBootstrapFlagsScript } from "../actions/start";
-import { repairAndSyncSystemTables, upgradeTables } from "../upgrade/tables";
-import { transferCompleteCondition, raiseOpenFileLimit } from "./transfer";
-import { guestOf, type GaleraGuest } from "../guest";
+import { repairAndSyncSystemTables, upgradeTablesOffline } from "../upgrade/tables";
+import { sstCompleteShellCondition, raiseOpenFileLimit } from "./transfer";
+import { connectToMember, type GaleraGuest } from "../guest";
 
 /**
  * Joins a member to the running cluster. It receives only the writes that it missed (IST) if its data allows that, and
  * otherwise a full state transfer (SST) from a donor.
  */
-export const join: ActionHandler = async (cluster, member) => {
-  const guest = await guestOf(cluster, member.name);
+export const joinMemberToCluster: ActionHandler = async (cluster, member) => {
+  const guest = await connectToMember(cluster, member.name);
   await refuseIfVersionDiffersFromCluster(cluster, member, serverPackagesOf(guest).server);
   const others = await requireRunningPeers(cluster, member);
-  await shortenGroupName(cluster, others);
+  await shortenWsrepClusterName(cluster, others);
   const isDown = isUnitConfirmedStopped(await databaseUnitState(guest));
   // A member that is already starting has requested its state transfer, so any member may be its donor.
   const eligibleDonors = isDown ? await prepareData(cluster, member, others) : others;
   const mustRestoreMarker = await prepareVolumeForJoin(cluster, member, isDown);
-  await Promise.all(eligibleDonors.map(async (name) => raiseOpenFileLimit(await guestOf(cluster, name))));
+  await Promise.all(eligibleDonors.map(async (name) => raiseOpenFileLimit(await connectToMember(cluster, name))));
   const donors = await chooseDonors(cluster, member, eligibleDonors, others);
   if (isDown && eligibleDonors[0] !== undefined)
-    await copyInitialData(await guestOf(cluster, eligibleDonors[0]), guest);
+    await copyDataToNewMember(await connectToMember(cluster, eligibleDonors[0]), guest);
   const addresses = addressesOf(cluster, others);
   await guest.run(startScript(guest, `--wsrep-sst-donor=${donors} --wsrep-cluster-address=gcomm://${addresses}`));
   await waitUntilSynced(cluster, [...others, member.name], guest);
-  await waitUntilFlushed(guest);
+  await waitUntilDataIsOnDisk(guest);
   await repairAndSyncSystemTables(guest);
-  if (mustRestoreMarker) await writeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
+  if (mustRestoreMarker) await writeVolumeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
   await guest.run("systemctl unset-environment MYSQLD_OPTS");
 };
 
@@ -71,7 +71,7 @@ async function prepareData(cluster: GaleraContext, member: Member, others: strin
   let eligibleDonors = await findEligibleDonors(cluster, member, status, others);
   const hasConsistentData = status.is === "down" && status.data.is === "whole";
   // An upgrade can take long, and the donors' caches may no longer hold the writes that the member missed.
-  if (hasConsistentData && (await upgradeTables(await guestOf(cluster, member.name))))
+  if (hasConsistentData && (await upgradeTablesOffline(await connectToMember(cluster, member.name))))
     eligibleDonors = await findEligibleDonors(cluster, member, status, others);
   return eligibleDonors;
 }
@@ -86,9 +86,9 @@ async function refuseIfMemberIsAhead(cluster: GaleraContext, member: Member, oth
   const statuses = await Promise.all(
     [...cluster.spec.members, ...cluster.leaving]
       .filter(({ name }) => name === member.name || others.includes(name))
-      .map(async (each): Promise<[string, Status]> => [each.name, await observe(cluster, each)]),
+      .map(async (each): Promise<[string, Status]> => [each.name, await observeMemberStatus(cluster, each)]),
   );
-  const refusal = checkNoMemberIsAhead({
+  const refusal = checkNoMemberHasNewerWrites({
     sights: statuses,
     running: statuses.filter(([name]) => name !== member.name),
   });
@@ -97,7 +97,7 @@ async function refuseIfMemberIsAhead(cluster: GaleraContext, member: Member, oth
 }
 
 /** A shell command that prints `cut` if a power loss left the last state transfer incomplete. */
-const printIfTransferInterrupted = `${transferCompleteCondition} || echo cut`;
+const printIfTransferInterrupted = `${sstCompleteShellCondition} || echo cut`;
 
 /**
  * Prepares a member's volume for a join, in one of these ways:
@@ -109,7 +109,7 @@ const printIfTransferInterrupted = `${transferCompleteCondition} || echo cut`;
  * Moving data aside clears the `hasHadData` flag. Returns true if the caller must set that flag again after the join.
  */
 async function prepareVolumeForJoin(cluster: GaleraContext, member: Member, isDown: boolean): Promise<boolean> {
-  const guest = await guestOf(cluster, member.name);
+  const guest = await connectToMember(cluster, member.name);
   const [{ hasHadData, left, held }, output] = await observeDataVolume(
     guest,
     cluster.spec.owner,
@@ -124,11 +124,11 @@ async function prepareVolumeForJoin(cluster: GaleraContext, member: Member, isDo
     await moveUnreadableDataAside(guest, cluster, member);
     return hasHadData;
   }
-  if (left || held) await writeMarker(guest, cluster.spec.owner, member, { hasHadData, left: false });
+  if (left || held) await writeVolumeMarker(guest, cluster.spec.owner, member, { hasHadData, left: false });
   return false;
 }
 
-const transferIsComplete = transferSyncedCondition(`${mountPoint}/${stateTransferIndicatorFile}`, mountPoint);
+const transferIsComplete = stateTransferFlushedCondition(`${mountPoint}/${stateTransferIndicatorFile}`, mountPoint);
 /**
  * Returns a shell command that deletes a stopped member's `grastate.dat` if a power loss interrupted its last state
  * transfer. Without that file the member requests a full state transfer, however complete its data looks.
@@ -144,8 +144,8 @@ function startScript(guest: GaleraGuest, options: string): string {
   const { unit } = guest.vendor;
   const setting = `MYSQLD_OPTS=${options}`;
   return [
-    allowStartScript,
-    closePromiseScript,
+    allowUnverifiedStartScript,
+    closeBootstrapVoteScript,
     clearBootstrapFlagsScript,
     sh`[ -d ${data} ] || install -d -o mysql -g mysql -m 700 ${data}`,
     discardIncompleteTransferScript(unit),

@@ -1,9 +1,9 @@
 import { sh } from "../../../guest/shell";
-import { writeMarker } from "../../../guest/volume";
+import { writeVolumeMarker } from "../../../guest/volume";
 import type { Member } from "../../../planning/spec";
 import { dataPath as data, recoveredPositionFile } from "../settings/configuration";
 import type { GaleraContext } from "../actions/gates";
-import { recoverPosition } from "../observe";
+import { runWsrepRecovery } from "../observe";
 import type { GaleraGuest } from "../guest";
 
 /** Returns a timestamped path to which an unwanted data directory is moved. It is on the same volume. */
@@ -31,9 +31,9 @@ export async function moveDataAside(
   cause: keyof typeof causeDescriptions,
 ): Promise<void> {
   const directory = asideDirectoryFor(cause);
-  await writeMarker(guest, spec.owner, member, { hasHadData: false, left: true });
+  await writeVolumeMarker(guest, spec.owner, member, { hasHadData: false, left: true });
   const moved = await guest.run(sh`[ ! -e ${data} ] || { mv -T ${data} ${directory}; echo moved; }`);
-  await writeMarker(guest, spec.owner, member, { hasHadData: false, left: false });
+  await writeVolumeMarker(guest, spec.owner, member, { hasHadData: false, left: false });
   if (moved !== "") guest.log(`the data that ${member.name} ${causeDescriptions[cause]} is kept in ${directory}`);
 }
 
@@ -43,7 +43,7 @@ export async function moveDataAside(
  */
 export async function hasUnreadableData(guest: GaleraGuest): Promise<boolean> {
   if ((await guest.probe(sh`[ ! -e ${data}/ibdata1 ] || echo yes`)) === "") return false;
-  await recoverPosition(guest);
+  await runWsrepRecovery(guest);
   return (await guest.probe(sh`[ -s ${recoveredPositionFile} ] || echo unreadable`)) !== "";
 }
 
@@ -59,7 +59,7 @@ export async function moveUnreadableDataAside(
   member: Member,
 ): Promise<void> {
   const directory = asideDirectoryFor("cut");
-  await writeMarker(guest, spec.owner, member, { hasHadData: false, left: false });
+  await writeVolumeMarker(guest, spec.owner, member, { hasHadData: false, left: false });
   await guest.run(sh`mv -T ${data} ${directory}`);
   guest.log(
     `a power loss interrupted a state transfer to ${member.name}, and ${guest.vendor.title} cannot open the incomplete data. It is kept in ${directory}, which you can delete to free space`,

@@ -1,19 +1,19 @@
 import { dirname } from "node:path";
 import { errorMessage } from "../../../errors";
-import { leaseFolder } from "../../../guest/guard";
+import { guestLeaseDirectory } from "../../../guest/guard";
 import { sh } from "../../../guest/shell";
-import { renderTemplate, requirePlainWord } from "../../../member/template";
+import { renderTemplate, requireSafeConfigValue } from "../../../member/template";
 import type { Member, ClusterSpec } from "../../../planning/spec";
-import { agentScript, membershipFile } from "./agentScript";
+import { renderRecoveryAgentScript, agentMemberListPath } from "./agentScript";
 import { certificateDirectory, sha256 } from "../settings/configuration";
 import { recoveryAgentPort } from "../requirements";
-import { agentSettingsFolder, pauseFile } from "./pause";
-import { closePromiseScript } from "./promise";
+import { agentSettingsFolder, recoveryPausedFlagFile } from "./pause";
+import { closeBootstrapVoteScript } from "./promise";
 import type { GaleraGuest } from "../guest";
 
 const agentUnit = "datastores-recovery";
-export const agentFolder = "/usr/local/lib/datastores/recovery";
-const scriptPath = `${agentFolder}/member`;
+export const recoveryAgentFolder = "/usr/local/lib/datastores/recovery";
+const scriptPath = `${recoveryAgentFolder}/member`;
 const pythonModules = ["origin.py", "report.py", "protocol.py", "peers.py", "lease.py", "agent.py"];
 
 /** A file that is installed on a member as part of the recovery agent. */
@@ -30,7 +30,7 @@ StartLimitIntervalSec=0
 
 [Service]
 Type=notify
-ExecStart=/usr/bin/python3 -B ${agentFolder}/agent.py ${requirePlainWord(name)}
+ExecStart=/usr/bin/python3 -B ${recoveryAgentFolder}/agent.py ${requireSafeConfigValue(name)}
 SyslogIdentifier=${agentUnit}
 Restart=always
 RestartSec=5
@@ -49,21 +49,21 @@ ExecStartPost=-+${scriptPath} started
  * Returns the files of the recovery agent, the service that restarts the cluster after all members were down. The files
  * are listed in the order in which they are written: programs first, then the systemd units that call them.
  */
-export function agentFiles(guest: GaleraGuest, { name }: Pick<Member, "name">): AgentFile[] {
+export function renderRecoveryAgentFiles(guest: GaleraGuest, { name }: Pick<Member, "name">): AgentFile[] {
   const { unit } = guest.vendor;
   const values = {
     port: recoveryAgentPort,
     unit,
     script: scriptPath,
     certificates: certificateDirectory,
-    leases: leaseFolder,
+    leases: guestLeaseDirectory,
   };
   return [
     ...pythonModules.map((file) => ({
-      path: `${agentFolder}/${file}`,
-      text: renderTemplate(dirname(__dirname), `recovery/${file}`, requirePlainWord, values),
+      path: `${recoveryAgentFolder}/${file}`,
+      text: renderTemplate(dirname(__dirname), `recovery/${file}`, requireSafeConfigValue, values),
     })),
-    { path: scriptPath, text: agentScript(guest), mode: "0755" },
+    { path: scriptPath, text: renderRecoveryAgentScript(guest), mode: "0755" },
     { path: `/etc/systemd/system/${unit}.service.d/recovery.conf`, text: databaseDropInText },
     { path: `/etc/systemd/system/${agentUnit}.service`, text: agentUnitText(name) },
   ];
@@ -75,7 +75,7 @@ export function agentFiles(guest: GaleraGuest, { name }: Pick<Member, "name">): 
  * - `members`: the agent waits for a report from each of these before it restarts the cluster.
  * - `volume`: the project, stack, cluster and member that this member's data volume must belong to.
  */
-export function membershipJson({ owner, members }: ClusterSpec<unknown>, self: Pick<Member, "name">): string {
+export function renderMemberListJson({ owner, members }: ClusterSpec<unknown>, self: Pick<Member, "name">): string {
   const { project, stack, cluster } = owner;
   const volume = { project, stack, cluster, member: self.name };
   return `${JSON.stringify({ members: members.map(({ name, address }) => [name, address]), volume })}\n`;
@@ -88,17 +88,17 @@ function filesMatchCondition(files: AgentFile[]): string {
 }
 
 const agentInstalledCondition = (guest: GaleraGuest, member: Member): string =>
-  `${filesMatchCondition(agentFiles(guest, member))} && systemctl is-enabled --quiet ${agentUnit} && systemctl is-active --quiet ${agentUnit}`;
+  `${filesMatchCondition(renderRecoveryAgentFiles(guest, member))} && systemctl is-enabled --quiet ${agentUnit} && systemctl is-active --quiet ${agentUnit}`;
 
 const membershipMatchesCondition = (spec: ClusterSpec<unknown>, member: Member): string =>
-  filesMatchCondition([{ path: membershipFile, text: membershipJson(spec, member) }]);
+  filesMatchCondition([{ path: agentMemberListPath, text: renderMemberListJson(spec, member) }]);
 
 /**
  * Returns a script that prints `recovery=off` if automatic recovery is off on a member. Recovery is on if the agent is
  * up to date, is running, has the desired member list and is not paused.
  */
 export const printRecoveryStatusScript = (guest: GaleraGuest, spec: ClusterSpec<unknown>, member: Member): string =>
-  `${agentInstalledCondition(guest, member)} && ${membershipMatchesCondition(spec, member)} && [ ! -e ${pauseFile} ] || echo recovery=off`;
+  `${agentInstalledCondition(guest, member)} && ${membershipMatchesCondition(spec, member)} && [ ! -e ${recoveryPausedFlagFile} ] || echo recovery=off`;
 
 /**
  * Switches automatic recovery off if the list of members is about to change. Reverting the change does not switch it on
@@ -110,24 +110,28 @@ export async function disableRecoveryIfMembersChange(
   member: Member,
 ): Promise<void> {
   await guest.run(
-    `[ ! -e ${membershipFile} ] || ${membershipMatchesCondition(spec, member)} || { rm ${membershipFile}; sync -f ${agentSettingsFolder}; }`,
+    `[ ! -e ${agentMemberListPath} ] || ${membershipMatchesCondition(spec, member)} || { rm ${agentMemberListPath}; sync -f ${agentSettingsFolder}; }`,
   );
 }
 
 /** Switches automatic recovery on without restarting the database. Call it once membership changes are complete. */
-export async function enableRecovery(guest: GaleraGuest, spec: ClusterSpec<unknown>, member: Member): Promise<void> {
+export async function enableAutomaticRecovery(
+  guest: GaleraGuest,
+  spec: ClusterSpec<unknown>,
+  member: Member,
+): Promise<void> {
   if ((await guest.probe(printRecoveryStatusScript(guest, spec, member))).trim() !== "recovery=off") return;
   if ((await guest.probe(`${agentInstalledCondition(guest, member)} || echo missing`)) !== "")
     await installAgent(guest, member);
-  await guest.run(`${closePromiseScript}\nmkdir -p ${agentSettingsFolder}`);
-  await guest.write(membershipFile, membershipJson(spec, member));
-  await guest.run(sh`rm -f ${pauseFile}; sync -f ${agentSettingsFolder}`);
+  await guest.run(`${closeBootstrapVoteScript}\nmkdir -p ${agentSettingsFolder}`);
+  await guest.write(agentMemberListPath, renderMemberListJson(spec, member));
+  await guest.run(sh`rm -f ${recoveryPausedFlagFile}; sync -f ${agentSettingsFolder}`);
 }
 
 /** Installs the recovery agent. The agent is stopped while its files are written, so it never runs outdated code. */
 async function installAgent(guest: GaleraGuest, member: Member): Promise<void> {
-  await guest.run(sh`systemctl stop ${agentUnit} 2>/dev/null || true; mkdir -p ${agentFolder}`);
-  for (const { path, text, mode } of agentFiles(guest, member)) await guest.write(path, text, { mode });
+  await guest.run(sh`systemctl stop ${agentUnit} 2>/dev/null || true; mkdir -p ${recoveryAgentFolder}`);
+  for (const { path, text, mode } of renderRecoveryAgentFiles(guest, member)) await guest.write(path, text, { mode });
   try {
     await guest.run(
       sh`systemctl enable --quiet --no-reload ${agentUnit}; sync -f /etc/systemd/system; systemctl daemon-reload

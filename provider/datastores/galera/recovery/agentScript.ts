@@ -1,26 +1,26 @@
-import { startGuardPath } from "../../../guest/guard";
-import { markerFileName, mountPoint } from "../../../guest/volume";
+import { startGuardScriptPath } from "../../../guest/guard";
+import { volumeMarkerFileName, mountPoint } from "../../../guest/volume";
 import { recoveredPositionFile, stateTransferIndicatorFile } from "../settings/configuration";
-import { recoverPositionScript, isReplayingLogCondition, inspectDataScript } from "./data";
+import { startWsrepRecoveryScript, wsrepRecoveryRunningCondition, inspectDataScript } from "./data";
 import { printIfEvictedScript } from "../join/eviction";
-import { agentSettingsFolder, pauseFile } from "./pause";
+import { agentSettingsFolder, recoveryPausedFlagFile } from "./pause";
 import {
-  bootstrapUnit,
-  closePromiseScript,
-  lastPromiseFile,
-  stoppedForRecoveryFile,
-  promiseFile,
-  savedViewFile,
+  bootstrapSystemdUnitName,
+  closeBootstrapVoteScript,
+  lastBootstrapVoteFile,
+  stoppedForRecoveryFlagFile,
+  bootstrapVoteFile,
+  gvwstateFilePath,
 } from "./promise";
-import { rootClientCommand } from "../sql";
+import { rootSqlClientCommand } from "../sql";
 import { markSafeToBootstrapScript, clearBootstrapFlagsScript, restoreStateUuidScript } from "../actions/start";
-import { outdatedTablesGuard } from "../upgrade/tables";
+import { blockStartIfTablesOutdated } from "../upgrade/tables";
 import type { GaleraGuest } from "../guest";
 
 /**
  * The file that lists the cluster's members for the recovery agent. It is absent while members are added or removed.
  */
-export const membershipFile = `${agentSettingsFolder}/members.json`;
+export const agentMemberListPath = `${agentSettingsFolder}/members.json`;
 const stopBeganFile = "/run/datastores/stop-began";
 /**
  * Seconds before the recovery agent kills a starting server that ignores a request to stop. MariaDB ignores SIGTERM
@@ -37,26 +37,26 @@ const killAfterSeconds = 2;
 function observeScript(guest: GaleraGuest): string {
   const { unit, daemon, optionsFile, upgradesItself } = guest.vendor;
   const guards = upgradesItself
-    ? startGuardPath
-    : `${startGuardPath} && { [ ! -e ${outdatedTablesGuard.path} ] || ${outdatedTablesGuard.path}; }`;
+    ? startGuardScriptPath
+    : `${startGuardScriptPath} && { [ ! -e ${blockStartIfTablesOutdated.path} ] || ${blockStartIfTablesOutdated.path}; }`;
   return `show() { [ ! -e "$2" ] || echo "$1=$(tr '\\n' ' ' <"$2")"; }
-show promise ${promiseFile}
-show lastPromise ${lastPromiseFile}
-show membership ${membershipFile}
-show marker ${mountPoint}/${markerFileName}
-show paused ${pauseFile}
-show parked ${stoppedForRecoveryFile}
-[ ! -s ${savedViewFile} ] || echo view=yes
+show promise ${bootstrapVoteFile}
+show lastPromise ${lastBootstrapVoteFile}
+show membership ${agentMemberListPath}
+show marker ${mountPoint}/${volumeMarkerFileName}
+show paused ${recoveryPausedFlagFile}
+show parked ${stoppedForRecoveryFlagFile}
+[ ! -s ${gvwstateFilePath} ] || echo view=yes
 sed -n 's|^wsrep_cluster_address = "gcomm://\\(.*\\)"$|addresses=\\1|p' ${optionsFile} || true
-! systemctl is-active --quiet ${bootstrapUnit} || echo occupied=yes
+! systemctl is-active --quiet ${bootstrapSystemdUnitName} || echo occupied=yes
 state=$(systemctl show -p ActiveState -p SubState -p Job -p MainPID -p NRestarts -p UnitFileState ${unit})
 echo "$state"
 if grep -Eqx 'ActiveState=(inactive|failed)' <<<"$state"; then
   # A server outside the unit belongs to a person or to a run, unless it is the one that finds the position.
   process=$(pgrep -x ${daemon} || true)
-  if ${isReplayingLogCondition}; then echo replaying=yes; elif [ -n "$process" ]; then echo occupied=yes; fi
+  if ${wsrepRecoveryRunningCondition}; then echo replaying=yes; elif [ -n "$process" ]; then echo occupied=yes; fi
 else
-  status=$(timeout 5 ${rootClientCommand(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'" 2>/dev/null | tr '\\t' = || true)
+  status=$(timeout 5 ${rootSqlClientCommand(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'" 2>/dev/null | tr '\\t' = || true)
   echo "$status"
   ! grep -qx wsrep_cluster_status=Primary <<<"$status" || exit 0
   [ -z "$(ss -Hltn 'sport = :4567')" ] || echo listening=yes
@@ -72,7 +72,7 @@ root=${mountPoint}${inspectDataScript}`;
 /**
  * Returns a script that asks the server to stop, without waiting. The recovery agent repeats it until it has stopped.
  */
-const stopScript = (unit: string): string => `touch ${stoppedForRecoveryFile}; rm -f ${recoveredPositionFile}
+const stopScript = (unit: string): string => `touch ${stoppedForRecoveryFlagFile}; rm -f ${recoveredPositionFile}
 read -r now _ </proc/uptime; now=\${now%.*}
 if [ "$(systemctl show -P ActiveState ${unit})" != deactivating ] || [ ! -s ${stopBeganFile} ]; then
   echo "$now" >${stopBeganFile}
@@ -82,19 +82,19 @@ elif [ "$now" -ge "$(($(cat ${stopBeganFile}) + ${killAfterSeconds}))" ] &&
   systemctl kill --signal=KILL ${unit}
 fi`;
 
-const writePromiseScript = `echo "$2 $3" >${promiseFile}.new; sync ${promiseFile}.new
-mv ${promiseFile}.new ${promiseFile}; sync -f ${mountPoint}`;
+const writePromiseScript = `echo "$2 $3" >${bootstrapVoteFile}.new; sync ${bootstrapVoteFile}.new
+mv ${bootstrapVoteFile}.new ${bootstrapVoteFile}; sync -f ${mountPoint}`;
 
 /**
  * Returns a script with which the recovery agent bootstraps the cluster. The script first closes the agent's vote for
  * the current election round, so that the agent cannot bootstrap twice in one round, even after a crash.
  */
-const bootstrapScript = (unit: string): string => `${closePromiseScript}
+const bootstrapScript = (unit: string): string => `${closeBootstrapVoteScript}
 ${restoreStateUuidScript}
 ${markSafeToBootstrapScript}
 systemctl unset-environment MYSQLD_OPTS
-systemctl reset-failed ${unit} ${bootstrapUnit} 2>/dev/null || true
-systemd-run --quiet --collect --unit=${bootstrapUnit} galera_new_cluster
+systemctl reset-failed ${unit} ${bootstrapSystemdUnitName} 2>/dev/null || true
+systemd-run --quiet --collect --unit=${bootstrapSystemdUnitName} galera_new_cluster
 # A run that takes the lease next should see a server that is starting.
 for _ in $(seq 25); do [ "$(systemctl show -P ActiveState ${unit})" = inactive ] || break; sleep 0.2; done`;
 
@@ -102,10 +102,10 @@ const joinScript = (unit: string): string => `${clearBootstrapFlagsScript}
 systemctl unset-environment MYSQLD_OPTS
 systemctl reset-failed ${unit} 2>/dev/null || true
 systemctl start --no-block ${unit}
-rm -f ${stoppedForRecoveryFile}`;
+rm -f ${stoppedForRecoveryFlagFile}`;
 
-const startConditionScript = `[ -e ${promiseFile} ] || exit 0
-read -r round candidate <${promiseFile} || true
+const startConditionScript = `[ -e ${bootstrapVoteFile} ] || exit 0
+read -r round candidate <${bootstrapVoteFile} || true
 echo "not started: this member promised round $round of a recovery to $candidate. See journalctl -u datastores-recovery"
 exit 1`;
 
@@ -113,18 +113,18 @@ exit 1`;
  * Returns the shell script through which the recovery agent inspects, stops and starts its member's database. The
  * database's systemd unit also calls the script, before and after each start.
  */
-export function agentScript(guest: GaleraGuest): string {
+export function renderRecoveryAgentScript(guest: GaleraGuest): string {
   const vendor = guest.vendor;
   const commands = {
     look: observeScript(guest),
     stop: stopScript(vendor.unit),
-    position: recoverPositionScript(vendor),
+    position: startWsrepRecoveryScript(vendor),
     promise: writePromiseScript,
-    release: closePromiseScript,
+    release: closeBootstrapVoteScript,
     bootstrap: bootstrapScript(vendor.unit),
     join: joinScript(vendor.unit),
     "may-start": startConditionScript,
-    started: `rm -f ${stoppedForRecoveryFile}`,
+    started: `rm -f ${stoppedForRecoveryFlagFile}`,
   };
   const cases = Object.entries(commands).map(([name, text]) => `${name})\n${text}\n;;\n`);
   return `#!/bin/bash

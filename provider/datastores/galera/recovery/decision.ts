@@ -1,13 +1,13 @@
 import { Refused } from "../../../errors";
-import type { Recovery } from "../../../planning/spec";
-import { namesWhere } from "../../../member/status";
-import { evidenceHash, dataFingerprint } from "./evidence";
+import type { RecoveryDecision } from "../../../planning/spec";
+import { memberNamesWhere } from "../../../member/status";
+import { hashMemberDataStates, memberDataFingerprint } from "./evidence";
 import {
   describeMembers,
-  isKnownUuid,
-  isPrepared,
+  isNonZeroUuid,
+  isHostSetupComplete,
   canBootstrapFrom,
-  hasRecoverablePosition,
+  hasRecoverableSeqno,
   type Status,
   type Statuses,
 } from "../status";
@@ -21,7 +21,9 @@ import {
  * A missing UUID is accepted while the host is not set up yet, because wsrep recovery may still find it.
  */
 const isRecoveryCandidate = (status: Status): boolean =>
-  status.is === "down" && canBootstrapFrom(status.data) && (isKnownUuid(status.data.uuid) || !isPrepared(status));
+  status.is === "down" &&
+  canBootstrapFrom(status.data) &&
+  (isNonZeroUuid(status.data.uuid) || !isHostSetupComplete(status));
 
 const seqnoOf = (status: Status): number =>
   status.is === "down" && status.data.is !== "none" ? status.data.seqno : -1;
@@ -31,7 +33,7 @@ const seqnoOf = (status: Status): number =>
  * are not down, the text asks to stop them first. The text is empty if no member has usable data.
  */
 function forcedRecoveryInstructions(statuses: Statuses): string {
-  const notDown = namesWhere(statuses, ({ is }) => is !== "down");
+  const notDown = memberNamesWhere(statuses, ({ is }) => is !== "down");
   if (notDown.length > 0)
     return `. To see how to continue without that data, also stop the database on ${notDown.join(", ")} and try again`;
   const [first, ...others] = statuses
@@ -39,13 +41,13 @@ function forcedRecoveryInstructions(statuses: Statuses): string {
     .sort(([, a], [, b]) => seqnoOf(b) - seqnoOf(a))
     .map(([name]) => name);
   if (first === undefined) return "";
-  const argument = `\`recovery: { from: ${JSON.stringify(first)}, evidence: "${evidenceHash(statuses)}" }\``;
+  const argument = `\`recovery: { from: ${JSON.stringify(first)}, evidence: "${hashMemberDataStates(statuses)}" }\``;
   const alternatives = others.length > 0 ? ` (\`from\` can be ${[first, ...others].join(" or ")})` : "";
   return `. Or force a recovery from one member's data with ${argument}${alternatives}. Diverging data on the other members is moved aside and kept on their volumes`;
 }
 
 /** Returns a refusal that the operator can override with the `recovery` argument, including instructions for that. */
-export const overridableRefusal = (rule: string, statuses: Statuses, wayForward: string): Refused =>
+export const errorSuggestingForcedRecovery = (rule: string, statuses: Statuses, wayForward: string): Refused =>
   new Refused(rule, describeMembers(statuses), `${wayForward}${forcedRecoveryInstructions(statuses)}`);
 
 /**
@@ -64,10 +66,10 @@ export interface ForcedRecovery {
  * Returns undefined if a replaced server must be set up before its seqno can be read.
  */
 export function resolveForcedRecovery(
-  { from, evidence: givenEvidence }: Recovery,
+  { from, evidence: givenEvidence }: RecoveryDecision,
   statuses: Statuses,
 ): ForcedRecovery | undefined {
-  const currentEvidence = evidenceHash(statuses);
+  const currentEvidence = hashMemberDataStates(statuses);
   const chosenStatus = statuses.find(([name]) => name === from)?.[1];
   if (!chosenStatus)
     throw new Refused(
@@ -91,7 +93,10 @@ export function resolveForcedRecovery(
   if (
     statuses.some(
       ([, status]) =>
-        status.is === "down" && hasRecoverablePosition(status.data) && status.data.seqno < 0 && !isPrepared(status),
+        status.is === "down" &&
+        hasRecoverableSeqno(status.data) &&
+        status.data.seqno < 0 &&
+        !isHostSetupComplete(status),
     )
   )
     return undefined;
@@ -106,7 +111,7 @@ export function resolveForcedRecovery(
     over: Object.fromEntries(
       statuses
         .filter(([name, status]) => name !== from && mayHaveDivergingData(chosenStatus, status))
-        .map(([name, status]) => [name, dataFingerprint(status)]),
+        .map(([name, status]) => [name, memberDataFingerprint(status)]),
     ),
   };
 }
@@ -123,7 +128,7 @@ function mayHaveDivergingData(chosen: Status, status: Status): boolean {
   if (status.is !== "down") return false;
   const { data, hasHadData } = status;
   if (data.is === "none") return hasHadData;
-  if (!hasRecoverablePosition(data)) return false;
+  if (!hasRecoverableSeqno(data)) return false;
   const isContainedInChosen =
     chosen.is === "down" &&
     chosen.data.is !== "none" &&
@@ -139,8 +144,9 @@ function mayHaveDivergingData(chosen: Status, status: Status): boolean {
  * is recorded on the volume of that other member, so an interrupted run can resume. `origin` lists the members whose
  * records are searched.
  */
-export const isDataAbandoned = (origin: Statuses, name: string, status: Status): boolean =>
+export const wasDataGivenUpInForcedRecovery = (origin: Statuses, name: string, status: Status): boolean =>
   status.is === "down" &&
   origin.some(
-    ([, originStatus]) => "installed" in originStatus && originStatus.chosenOver?.[name] === dataFingerprint(status),
+    ([, originStatus]) =>
+      "installed" in originStatus && originStatus.chosenOver?.[name] === memberDataFingerprint(status),
   );

@@ -7,7 +7,7 @@ import type { Status, Statuses } from "../status";
  * The string must stay the same while a recovery is being prepared. So it does not depend on `safe_to_bootstrap`, or on
  * whether the seqno came from grastate.dat or from InnoDB.
  */
-export function dataFingerprint(status: Status): string {
+export function memberDataFingerprint(status: Status): string {
   if (status.is !== "down") return status.is;
   const { data, hasHadData } = status;
   if (data.is === "none") return hasHadData ? "vanished" : "nothing";
@@ -18,9 +18,9 @@ export function dataFingerprint(status: Status): string {
  * Returns a 12-digit hash of the state of all members' data, regardless of member order. To force a recovery, the
  * operator passes this hash as `recovery.evidence`. A mismatch shows that the data changed after the decision.
  */
-export function evidenceHash(statuses: Statuses): string {
+export function hashMemberDataStates(statuses: Statuses): string {
   const table = statuses
-    .map(([name, status]) => [name, dataFingerprint(status)] as const)
+    .map(([name, status]) => [name, memberDataFingerprint(status)] as const)
     .sort(([a], [b]) => (a < b ? -1 : 1));
   return createHash("sha256").update(JSON.stringify(table)).digest("hex").slice(0, 12);
 }

@@ -1,14 +1,14 @@
 import type { Refused } from "../../../errors";
-import type { Recovery } from "../../../planning/spec";
-import { resolveForcedRecovery, overridableRefusal, type ForcedRecovery } from "./decision";
+import type { RecoveryDecision } from "../../../planning/spec";
+import { resolveForcedRecovery, errorSuggestingForcedRecovery, type ForcedRecovery } from "./decision";
 import { volumeMarkerFile, moveDataAsideInstructions } from "../rules";
 import {
-  isKnownUuid,
-  isPrepared,
+  isNonZeroUuid,
+  isHostSetupComplete,
   canBootstrapFrom,
-  hasRecoverablePosition,
+  hasRecoverableSeqno,
   type DataDirectoryState,
-  type Prepared,
+  type GaleraHostStatus,
   type Statuses,
 } from "../status";
 
@@ -16,24 +16,24 @@ import {
  * How a stopped cluster is started: `do` is the action, and `on` is the member to bootstrap from. `over` is set only if
  * the operator forced this choice, and identifies the data that is given up on other members.
  */
-export type ClusterStart = { do: "bootstrap" | "recover" } & (ForcedRecovery | { on: string; over?: undefined });
+export type ClusterStartChoice = { do: "bootstrap" | "recover" } & (ForcedRecovery | { on: string; over?: undefined });
 
 /** A stopped member that has data, with the state of that data. */
-type MemberWithData = { name: string } & Prepared & Exclude<DataDirectoryState, { is: "none" }>;
+type MemberWithData = { name: string } & GaleraHostStatus & Exclude<DataDirectoryState, { is: "none" }>;
 
 /**
  * Returns `recover` if the cluster was once fully created, or `bootstrap` if it is new or its creation was interrupted.
  */
-export const chooseStartAction = (statuses: Statuses): "bootstrap" | "recover" =>
+export const chooseBootstrapOrRecover = (statuses: Statuses): "bootstrap" | "recover" =>
   statuses.some(([, status]) => "hasHadData" in status && status.hasHadData) ? "recover" : "bootstrap";
 
 /**
  * Returns how to start the cluster from the member that the operator named in the `recovery` argument. Throws if the
  * members' data has changed since the operator made that choice.
  */
-export function forcedClusterStart(recovery: Recovery, statuses: Statuses): ClusterStart | undefined {
+export function resolveForcedBootstrap(recovery: RecoveryDecision, statuses: Statuses): ClusterStartChoice | undefined {
   const choice = resolveForcedRecovery(recovery, statuses);
-  return choice && { do: chooseStartAction(statuses), ...choice };
+  return choice && { do: chooseBootstrapOrRecover(statuses), ...choice };
 }
 
 /**
@@ -48,7 +48,7 @@ export function forcedClusterStart(recovery: Recovery, statuses: Statuses): Clus
  * - A seqno is unknown.
  * - The newest data is incomplete, or is on a member that was removed.
  */
-export function chooseClusterStart(statuses: Statuses): ClusterStart | undefined {
+export function chooseBootstrapMember(statuses: Statuses): ClusterStartChoice | undefined {
   const membersWithData = statuses.flatMap(([name, status]): MemberWithData[] =>
     status.is === "down" && status.data.is !== "none" ? [{ name, ...status, ...status.data }] : [],
   );
@@ -58,7 +58,7 @@ export function chooseClusterStart(statuses: Statuses): ClusterStart | undefined
 
   const unpositioned = membersWithUnknownPosition(membersWithData, candidates);
   // A refresh of a cluster that was stopped on purpose skips wsrep recovery. The run that starts the cluster decides.
-  if (unpositioned.some((member) => !isPrepared(member) || member.asked === false)) return undefined;
+  if (unpositioned.some((member) => !isHostSetupComplete(member) || member.asked === false)) return undefined;
   const refusal = checkNoConflict(candidates, statuses) ?? checkPositionsKnown(unpositioned, statuses);
   if (refusal) throw refusal;
 
@@ -67,14 +67,14 @@ export function chooseClusterStart(statuses: Statuses): ClusterStart | undefined
     (member) => member.seqno > newest.seqno && (member.is === "partial" || member.uuid === newest.uuid),
   );
   if (newer.length > 0) throw newestDataUnusableRefusal(newer, statuses);
-  return { do: chooseStartAction(statuses), on: newest.name };
+  return { do: chooseBootstrapOrRecover(statuses), on: newest.name };
 }
 
 function noCompleteDataRefusal(membersWithData: MemberWithData[], statuses: Statuses): Refused {
   const wayForward =
     "attach a volume with complete data to a member, such as one restored from a backup. If you copy the data there yourself, run `sudo /usr/local/lib/datastores/settle` to mark it as complete, even without a grastate.dat";
   const startEmptyAdvice = `. These members were never part of a verified cluster. To start without their data, do this on each: ${moveDataAsideInstructions}`;
-  return overridableRefusal(
+  return errorSuggestingForcedRecovery(
     "cannot start the cluster, because no remaining member has complete data",
     statuses,
     membersWithData.some(({ hasHadData }) => hasHadData) ? wayForward : wayForward + startEmptyAdvice,
@@ -92,7 +92,7 @@ function membersWithUnknownPosition(membersWithData: MemberWithData[], candidate
   if (!needsComparison) return [];
   const verified = candidates.filter(({ hasHadData }) => hasHadData);
   const partial = membersWithData.filter(
-    (member) => member.is === "partial" && hasRecoverablePosition(member) && member.hasHadData && !member.left,
+    (member) => member.is === "partial" && hasRecoverableSeqno(member) && member.hasHadData && !member.left,
   );
   const compared = verified.length > 0 ? verified : candidates;
   return [...compared, ...partial].filter(({ seqno }) => seqno < 0);
@@ -100,14 +100,14 @@ function membersWithUnknownPosition(membersWithData: MemberWithData[], candidate
 
 /** Refuses if the members have different state UUIDs, or if several members have `safe_to_bootstrap` set. */
 function checkNoConflict(candidates: MemberWithData[], statuses: Statuses): Refused | undefined {
-  if (new Set(candidates.map(({ uuid }) => uuid).filter(isKnownUuid)).size > 1)
-    return overridableRefusal(
+  if (new Set(candidates.map(({ uuid }) => uuid).filter(isNonZeroUuid)).size > 1)
+    return errorSuggestingForcedRecovery(
       "cannot start the cluster, because its members have different cluster state UUIDs",
       statuses,
       `decide which data to keep. On each member with a different UUID, ${moveDataAsideInstructions}`,
     );
   if (candidates.filter(({ safeToBootstrap }) => safeToBootstrap).length > 1)
-    return overridableRefusal(
+    return errorSuggestingForcedRecovery(
       "cannot start the cluster, because more than one member is marked safe to bootstrap",
       statuses,
       `each of these members ran alone, so decide which one's data to keep. On each of the others, ${moveDataAsideInstructions}`,
@@ -118,7 +118,7 @@ function checkNoConflict(candidates: MemberWithData[], statuses: Statuses): Refu
 function checkPositionsKnown(unpositioned: MemberWithData[], statuses: Statuses): Refused | undefined {
   if (unpositioned.length === 0) return undefined;
   const names = unpositioned.map(({ name }) => name).join(", ");
-  return overridableRefusal(
+  return errorSuggestingForcedRecovery(
     "cannot find the newest data while a member's Galera seqno is unknown",
     statuses,
     `run \`journalctl -u datastores-position\` on ${names} to see why the database cannot recover its seqno, and fix the cause. To continue without that data, do this on ${names}: ${moveDataAsideInstructions}`,
@@ -143,7 +143,7 @@ function newestDataUnusableRefusal(newer: MemberWithData[], statuses: Statuses):
   const leftMemberAdvice = newer.every(canBootstrapFrom)
     ? `To start from that data although its member was removed, set left to false in ${volumeMarkerFile} on that member. `
     : "";
-  return overridableRefusal(
+  return errorSuggestingForcedRecovery(
     "cannot start the cluster, because the newest data is incomplete or is on a member that was removed",
     statuses,
     `find out why the data on ${names} is newer. ${leftMemberAdvice}To continue without that data, do this on ${names}: ${moveDataAsideInstructions}`,

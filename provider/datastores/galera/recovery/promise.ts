@@ -3,23 +3,23 @@ import { mountPoint } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
 import type { GaleraContext } from "../actions/gates";
 import { dataPath } from "../settings/configuration";
-import { guestOf } from "../guest";
+import { connectToMember } from "../guest";
 
 /**
  * The file with the recovery agent's current vote, called a promise. After a full outage, the agents elect the member
  * that bootstraps the cluster. The file holds `ROUND CANDIDATE`: the election round and the chosen member. The database
  * cannot start while the file exists.
  */
-export const promiseFile = `${mountPoint}/.promise`;
+export const bootstrapVoteFile = `${mountPoint}/.promise`;
 /** The file with the recovery agent's previous vote. It keeps the agent from voting twice in one election round. */
-export const lastPromiseFile = `${mountPoint}/.last-promise`;
+export const lastBootstrapVoteFile = `${mountPoint}/.last-promise`;
 /**
  * A file that exists while the recovery agent has stopped the server. It tells this apart from a stop by an operator.
  */
-export const stoppedForRecoveryFile = "/run/datastores/parked";
+export const stoppedForRecoveryFlagFile = "/run/datastores/parked";
 /** Galera's saved view of the last primary component, from which `pc.recovery` restores that component. */
-export const savedViewFile = `${dataPath}/gvwstate.dat`;
-export const bootstrapUnit = "datastores-bootstrap";
+export const gvwstateFilePath = `${dataPath}/gvwstate.dat`;
+export const bootstrapSystemdUnitName = "datastores-bootstrap";
 
 /**
  * A shell script that closes the recovery agent's vote on which member bootstraps, so that the database can start.
@@ -27,13 +27,13 @@ export const bootstrapUnit = "datastores-bootstrap";
  * The script deletes gvwstate.dat first. Otherwise the member could restore the old primary component next to the newly
  * bootstrapped one.
  */
-export const closePromiseScript = sh`if [ -e ${promiseFile} ]; then
-  mkdir -p /run/datastores; touch ${stoppedForRecoveryFile}
-  rm -f ${savedViewFile}; sync -f ${mountPoint}
-  mv ${promiseFile} ${lastPromiseFile}; sync -f ${mountPoint}
+export const closeBootstrapVoteScript = sh`if [ -e ${bootstrapVoteFile} ]; then
+  mkdir -p /run/datastores; touch ${stoppedForRecoveryFlagFile}
+  rm -f ${gvwstateFilePath}; sync -f ${mountPoint}
+  mv ${bootstrapVoteFile} ${lastBootstrapVoteFile}; sync -f ${mountPoint}
 fi`;
 
-const failIfBootstrappingScript = sh`! systemctl is-active --quiet ${bootstrapUnit} || { echo "cannot bootstrap the cluster, because a bootstrap is already under way on this member. Run pulumi up again" >&2; exit 1; }`;
+const failIfBootstrappingScript = sh`! systemctl is-active --quiet ${bootstrapSystemdUnitName} || { echo "cannot bootstrap the cluster, because a bootstrap is already under way on this member. Run pulumi up again" >&2; exit 1; }`;
 
 /**
  * Cancels any automatic recovery that is under way, so that `pulumi up` can bootstrap the cluster itself. It closes the
@@ -42,7 +42,7 @@ const failIfBootstrappingScript = sh`! systemctl is-active --quiet ${bootstrapUn
  * The agents cannot bootstrap alongside `pulumi up` later, either. A new election needs every agent to act, and an
  * agent first revokes the expired lease (lock) of `pulumi up`. Without that lease, `pulumi up` cannot bootstrap.
  */
-export async function takeOverRecovery(cluster: GaleraContext): Promise<void> {
+export async function cancelOngoingAutoRecovery(cluster: GaleraContext): Promise<void> {
   for (const name of allMemberNames(cluster))
-    await (await guestOf(cluster, name)).run(`${failIfBootstrappingScript}\n${closePromiseScript}`);
+    await (await connectToMember(cluster, name)).run(`${failIfBootstrappingScript}\n${closeBootstrapVoteScript}`);
 }

@@ -2,22 +2,22 @@ import { parseUpstreamVersion, readInstalledVersion } from "../../../guest/packa
 import { isUnitDown } from "../../../guest/unit";
 import type { Member } from "../../../planning/spec";
 import type { RunContext } from "../../../member/runContext";
-import { reportIfHeldStopped } from "../../../member/report";
-import type { MemberReport } from "../../datastore";
+import { statusRowIfKeptStopped } from "../../../member/report";
+import type { MemberStatusRow } from "../../datastore";
 import { findSlowWrite, describeSlowWrite, type SlowWrite } from "./slowWrites";
 import { findUnreplicatedTables } from "./unreplicatedTables";
 import { observeAccounts } from "../accounts/secure";
 import { isLockoutError } from "../accounts/logins";
 import type { Options } from "../options";
-import { isServingState } from "../status";
+import { isServingWsrepState } from "../status";
 import {
-  rootClientCommand,
+  rootSqlClientCommand,
   isReceivingStateTransfer,
   databaseUnitState,
   parseWsrepStatus,
   type WsrepStatus,
 } from "../sql";
-import { guestOf, type GaleraGuest } from "../guest";
+import { connectToMember, type GaleraGuest } from "../guest";
 
 /** The wsrep status of a server, plus the extra values that the status report needs. */
 interface ServerStatus extends WsrepStatus {
@@ -32,7 +32,7 @@ interface ServerStatus extends WsrepStatus {
 }
 
 const showStatusCommand = (guest: GaleraGuest): string =>
-  `${rootClientCommand(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'; SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'wsrep_provider_options')" 2>&1`;
+  `${rootSqlClientCommand(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'; SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'wsrep_provider_options')" 2>&1`;
 
 /**
  * Returns a shell script that prints the wsrep status twice, a second apart. Two samples are needed because the
@@ -49,9 +49,9 @@ const showProcessList = "SHOW FULL PROCESSLIST";
 const noticeablePauseFraction = 0.1;
 
 /** Queries a member and returns its role, replication lag, version and any problem, for the `status` command. */
-export async function report(cluster: RunContext<Options>, { name }: Member): Promise<MemberReport> {
+export async function reportMemberStatus(cluster: RunContext<Options>, { name }: Member): Promise<MemberStatusRow> {
   const { spec, passwords } = cluster;
-  const guest = await guestOf(cluster, name);
+  const guest = await connectToMember(cluster, name);
   const state = await databaseUnitState(guest);
   const [before = "", after = ""] = isUnitDown(state)
     ? []
@@ -71,7 +71,7 @@ export async function report(cluster: RunContext<Options>, { name }: Member): Pr
       ),
       guest,
     );
-  const held = await reportIfHeldStopped(guest, { unit: state, server: guest.vendor.title, wanted: spec.state });
+  const held = await statusRowIfKeptStopped(guest, { unit: state, server: guest.vendor.title, wanted: spec.state });
   return {
     ...(held ?? (await reportUnresponsiveServer(guest, state, why))),
     version: parseUpstreamVersion(await readInstalledVersion(guest, guest.vendor.server)),
@@ -79,26 +79,35 @@ export async function report(cluster: RunContext<Options>, { name }: Member): Pr
 }
 
 /** Adds a long-running replicated write to the report. It is appended to any existing problem, which it may explain. */
-function withSlowWrite(report: MemberReport, guest: GaleraGuest, slowWrite: SlowWrite | undefined): MemberReport {
-  if (!slowWrite) return report;
+function withSlowWrite(
+  reportMemberStatus: MemberStatusRow,
+  guest: GaleraGuest,
+  slowWrite: SlowWrite | undefined,
+): MemberStatusRow {
+  if (!slowWrite) return reportMemberStatus;
   const description = describeSlowWrite(guest.name, slowWrite);
   return {
-    ...report,
-    wrong: report.wrong
-      ? { ...report.wrong, what: `${report.wrong.what}; ${description}` }
+    ...reportMemberStatus,
+    wrong: reportMemberStatus.wrong
+      ? { ...reportMemberStatus.wrong, what: `${reportMemberStatus.wrong.what}; ${description}` }
       : { what: description, shownBy: clientCommand(guest, showProcessList) },
   };
 }
 
 /** Reports a problem if the SQL accounts that this package manages are wrong. An existing problem takes precedence. */
 async function withAccountProblem(
-  report: MemberReport,
+  reportMemberStatus: MemberStatusRow,
   guest: GaleraGuest,
   passwords: RunContext<unknown>["passwords"],
-): Promise<MemberReport> {
-  if (report.wrong || report.role !== "in cluster" || (await observeAccounts(guest, passwords)).secured) return report;
+): Promise<MemberStatusRow> {
+  if (
+    reportMemberStatus.wrong ||
+    reportMemberStatus.role !== "in cluster" ||
+    (await observeAccounts(guest, passwords)).secured
+  )
+    return reportMemberStatus;
   return {
-    ...report,
+    ...reportMemberStatus,
     wrong: {
       what: `${guest.name} lacks the accounts that the package created, so \`rootPassword\` may not work there. Restoring a dump that includes the system tables replaces these accounts. Run \`pulumi refresh\` and \`pulumi up\` to recreate them`,
       shownBy: clientCommand(guest, `SELECT User, Host FROM ${guest.vendor.users}`),
@@ -107,13 +116,16 @@ async function withAccountProblem(
 }
 
 /** Reports a problem if the member has rows in unreplicated tables. An existing problem takes precedence. */
-async function withUnreplicatedTables(report: MemberReport, guest: GaleraGuest): Promise<MemberReport> {
-  if (report.wrong || report.role !== "in cluster") return report;
+async function withUnreplicatedTables(
+  reportMemberStatus: MemberStatusRow,
+  guest: GaleraGuest,
+): Promise<MemberStatusRow> {
+  if (reportMemberStatus.wrong || reportMemberStatus.role !== "in cluster") return reportMemberStatus;
   const tables = await findUnreplicatedTables(guest).catch(() => []);
-  if (tables.length === 0) return report;
+  if (tables.length === 0) return reportMemberStatus;
   const engines = [...new Set(tables.map((table) => /\((\w+)\)$/.exec(table)![1]))].join("', '");
   return {
-    ...report,
+    ...reportMemberStatus,
     wrong: {
       what: `${guest.name} has unreplicated rows that would be lost with this member, in ${tables.join(", ")}. Galera replicates only InnoDB tables. Copy the rows into InnoDB tables. Do not change the engine of the existing tables`,
       shownBy: clientCommand(
@@ -125,7 +137,7 @@ async function withUnreplicatedTables(report: MemberReport, guest: GaleraGuest):
 }
 
 /** Builds the report for a responding server from two samples of its wsrep status, taken a second apart. */
-function reportFromSamples(guest: GaleraGuest, first: ServerStatus, second: ServerStatus): MemberReport {
+function reportFromSamples(guest: GaleraGuest, first: ServerStatus, second: ServerStatus): MemberStatusRow {
   const { role, wrong } = roleFromStatus(guest, second);
   const waiting = Math.min(Number(first.local_recv_queue), Number(second.local_recv_queue));
   const paused = Math.min(
@@ -156,7 +168,7 @@ function describeSlowMember(
   guest: GaleraGuest,
   waiting: number,
   pausedPercent: string | undefined,
-): MemberReport["wrong"] {
+): MemberStatusRow["wrong"] {
   const pause = pausedPercent
     ? `, and flow control paused the cluster's writes for ${pausedPercent} of a one-second sample`
     : "";
@@ -170,10 +182,10 @@ function describeSlowMember(
 function roleFromStatus(
   guest: GaleraGuest,
   { cluster_status, cluster_size, ready, local_state_comment: state }: ServerStatus,
-): Pick<MemberReport, "role" | "wrong"> {
+): Pick<MemberStatusRow, "role" | "wrong"> {
   const { name } = guest;
   const primary = cluster_status === "Primary";
-  if (isServingState(primary, state))
+  if (isServingWsrepState(primary, state))
     return {
       role: state === "Synced" ? "in cluster" : "donor",
       ...(ready !== "ON" && {
@@ -196,7 +208,7 @@ async function reportUnresponsiveServer(
   guest: GaleraGuest,
   state: string,
   why: string,
-): Promise<Omit<MemberReport, "version">> {
+): Promise<Omit<MemberStatusRow, "version">> {
   const { name } = guest;
   const { title } = guest.vendor;
   if (isUnitDown(state))

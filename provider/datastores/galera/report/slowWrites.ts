@@ -1,4 +1,4 @@
-import { query } from "../sql";
+import { querySqlAsRoot } from "../sql";
 import type { GaleraGuest } from "../guest";
 
 /** A replicated write that a member is still applying, and that blocks all later writes. */
@@ -18,7 +18,7 @@ const slowWriteSeconds = 10;
  * slow write is a table without a primary key, where every changed row needs a full table scan.
  */
 export async function findSlowWrite(guest: GaleraGuest, minSeconds = slowWriteSeconds): Promise<SlowWrite | undefined> {
-  const rows = await query(
+  const rows = await querySqlAsRoot(
     guest,
     `SELECT TIMESTAMPDIFF(SECOND, trx_started, NOW()) AS seconds, trx_rows_modified, REPLACE(LEFT(IFNULL(INFO, ''), 200), '\\n', ' ')
 FROM information_schema.INNODB_TRX JOIN information_schema.PROCESSLIST ON ID = trx_mysql_thread_id WHERE USER = 'system user' HAVING seconds >= ${minSeconds} ORDER BY seconds DESC LIMIT 1`,

@@ -1,4 +1,4 @@
-import { rootClientCommand } from "../sql";
+import { rootSqlClientCommand } from "../sql";
 import type { GaleraGuest } from "../guest";
 
 /**
@@ -28,7 +28,9 @@ AND NOT FIND_IN_SET(CONCAT('REPLICATE_', ENGINE), @@GLOBAL.wsrep_mode) LIMIT ${m
 /** Returns the tables on a member that have rows and are not replicated. */
 export async function findUnreplicatedTables(guest: GaleraGuest): Promise<string[]> {
   const queryLines = async (statement: string) =>
-    (await guest.probe(`${rootClientCommand(guest)} --connect-timeout=5 --raw`, statement)).split("\n").filter(Boolean);
+    (await guest.probe(`${rootSqlClientCommand(guest)} --connect-timeout=5 --raw`, statement))
+      .split("\n")
+      .filter(Boolean);
   const selects = await queryLines(candidateTablesQuery(guest));
   return selects.length === 0 ? [] : (await queryLines(selects.join(" UNION "))).sort();
 }

@@ -2,14 +2,14 @@ import { dirname } from "node:path";
 import { createHash } from "node:crypto";
 import { trustBundleOf } from "../../../security/bundle";
 import { mountPoint } from "../../../guest/volume";
-import type { Authority } from "../../../document/inputs";
-import { escapeMariadbValue, renderTemplate, requirePlainWord } from "../../../member/template";
+import type { CertificateAuthority } from "../../../document/inputs";
+import { escapeMariadbValue, renderTemplate, requireSafeConfigValue } from "../../../member/template";
 import type { ServerPackages } from "../../../member/upgrade";
 import type { Member, ClusterSpec } from "../../../planning/spec";
 import { galeraGroupName, mayKeepLongGroupName } from "./groupName";
 import type { Options } from "../options";
 import { splitProviderOptions } from "./providerOptions";
-import { verbatimOptionLine, settingLine } from "./spelling";
+import { verbatimOptionLine, formatSettingLine } from "./spelling";
 import { vendors, type Vendor } from "../vendors/vendor";
 import type { GaleraGuest } from "../guest";
 
@@ -32,26 +32,26 @@ export function packagesForVersion({ packages, families }: Vendor, version: stri
  * The name of the database's data directory on the volume. A state transfer empties this directory, so it must not be
  * the volume's root, which holds this package's own metadata file.
  */
-export const dataDirectory = "mysql";
-export const dataPath = `${mountPoint}/${dataDirectory}`;
+export const dataDirectoryName = "mysql";
+export const dataPath = `${mountPoint}/${dataDirectoryName}`;
 /** A file in the data directory that exists until the administrator account of a new cluster has been created. */
-export const unsecuredMarkerFile = "unsecured";
+export const accountsPendingFlagFile = "unsecured";
 /**
  * A file in the data directory that records that Galera evicted the member as inconsistent. The member's data may hold
  * the only copy of some rows.
  */
-export const evictedMarkerFile = "differs-from-others";
+export const memberEvictedFlagFile = "differs-from-others";
 /**
  * A file that only a state transfer recreates, so it reveals whether one took place. The path is relative to the
  * volume's root.
  */
-export const stateTransferIndicatorFile = `${dataDirectory}/ibdata1`;
+export const stateTransferIndicatorFile = `${dataDirectoryName}/ibdata1`;
 /** The file in which `mariadb-upgrade` records the version of the system tables. */
 export const upgradeInfoFile = "mariadb_upgrade_info";
 /** The name of `mariadb_upgrade_info` before MariaDB 11.0. */
 export const legacyUpgradeInfoFile = "mysql_upgrade_info";
 /** A shell condition that holds if the member has no cluster state UUID, and so will request a full state transfer. */
-export const noStateUuidCondition = `! grep -q '^uuid: *[0-9a-f-]*[1-9a-f]' ${dataPath}/grastate.dat 2>/dev/null`;
+export const stateUuidMissingShellTest = `! grep -q '^uuid: *[0-9a-f-]*[1-9a-f]' ${dataPath}/grastate.dat 2>/dev/null`;
 /** The file with the running server's options: the ones it started with, plus the changes applied since. */
 export const runningOptionsFile = "/run/datastores/options";
 export const certificateDirectory = "/etc/mysql/datastore";
@@ -59,7 +59,7 @@ export const certificateDirectory = "/etc/mysql/datastore";
  * The file with checksums of removed CAs that the running server still trusts. Galera can load more CAs at runtime, but
  * drops one only when it restarts.
  */
-export const removedAuthoritiesFile = "/run/datastores/dropped";
+export const removedCaChecksumsFile = "/run/datastores/dropped";
 /** The file with the Galera position that MariaDB recovered after an unclean shutdown. */
 export const recoveredPositionFile = "/run/datastores/position";
 
@@ -87,7 +87,7 @@ function restartHash({ restartTrigger, upgradeTrigger, gcacheSize }: Options): s
 export function renderOptionsFile(
   spec: ClusterSpec<Options>,
   self: Member,
-  authority: Pick<Authority, "certificate" | "trusted">,
+  authority: Pick<CertificateAuthority, "certificate" | "trusted">,
   currentText = "",
 ): string {
   const { owner, options, members } = spec;
@@ -110,11 +110,11 @@ export function renderOptionsFile(
     restart: restartHash(options),
     self,
     settings: settings.map(([key, value]) =>
-      (currentLines.has(verbatimOptionLine(key, value)) ? verbatimOptionLine : settingLine)(key, value),
+      (currentLines.has(verbatimOptionLine(key, value)) ? verbatimOptionLine : formatSettingLine)(key, value),
     ),
   });
 }
 
 /** Renders /etc/hosts, so that members need no DNS. A hanging resolver makes every state transfer take minutes. */
 export const renderHostsFile = (spec: ClusterSpec<Options>): string =>
-  renderTemplate(dirname(__dirname), "hosts", requirePlainWord, { members: spec.members });
+  renderTemplate(dirname(__dirname), "hosts", requireSafeConfigValue, { members: spec.members });

@@ -1,6 +1,6 @@
-import { dynamicInPercona } from "./dynamicInPercona";
+import { perconaDynamicOptions } from "./dynamicInPercona";
 import { isDynamicProviderOption } from "./providerOptions";
-import { baseOptionName } from "./spelling";
+import { optionNameWithoutPrefixes } from "./spelling";
 import type { Vendor } from "../vendors/vendor";
 
 /**
@@ -74,7 +74,7 @@ const variableNames: Record<string, string> = { default_time_zone: "time_zone" }
 export const systemVariableName = (option: string): string => variableNames[option] ?? option;
 
 /** Checks whether a change to an option takes effect only after a restart. Unknown options are assumed to need one. */
-export function needsRestart(option: string, vendor: Vendor["name"] = "mariadb"): boolean {
-  const dynamicOptions = vendor === "percona" ? dynamicInPercona : dynamicInMariadb;
-  return !dynamicOptions.has(baseOptionName(option)) && !isDynamicProviderOption(option);
+export function optionNeedsRestart(option: string, vendor: Vendor["name"] = "mariadb"): boolean {
+  const dynamicOptions = vendor === "percona" ? perconaDynamicOptions : dynamicInMariadb;
+  return !dynamicOptions.has(optionNameWithoutPrefixes(option)) && !isDynamicProviderOption(option);
 }

@@ -3,7 +3,7 @@
  * - Options that MySQL 8.0.33 and 8.4.2 accepted when each was set to its current value.
  * - Percona Server and replication options that Percona documents as dynamic (psmysql-docs and pxc-docs).
  */
-export const dynamicInPercona = new Set(
+export const perconaDynamicOptions = new Set(
   `
   activate_all_roles_on_login admin_ssl_ca admin_ssl_capath admin_ssl_cert admin_ssl_cipher admin_ssl_crl
   admin_ssl_crlpath admin_ssl_key admin_tls_ciphersuites admin_tls_version audit_log_flush audit_log_policy

@@ -1,7 +1,7 @@
 import { sh } from "../../../guest/shell";
 import { parseByteSize } from "../requirements";
 import type { Options } from "../options";
-import { baseOptionName, unquoted } from "./spelling";
+import { optionNameWithoutPrefixes, stripQuotes } from "./spelling";
 import type { GaleraGuest } from "../guest";
 
 /**
@@ -46,7 +46,7 @@ rm -f "$root"`;
 
 /** Returns the normalized value of an immutable option, or its default if no value is given. */
 function normalizedValue(name: string, given: string | number | boolean = immutableDefaults[name]!): string | number {
-  const text = unquoted(String(given))
+  const text = stripQuotes(String(given))
     .toLowerCase()
     .replace(/^(true|on)$/, "1")
     .replace(/^(false|off)$/, "0");
@@ -71,13 +71,13 @@ export function checkImmutableOptions(previous: OptionLookup, desired: OptionLoo
 const lookupIn =
   ({ configuration }: Pick<Options, "configuration">): OptionLookup =>
   (name) =>
-    Object.entries(configuration).findLast(([key]) => baseOptionName(key) === name)?.[1];
+    Object.entries(configuration).findLast(([key]) => optionNameWithoutPrefixes(key) === name)?.[1];
 
 /**
  * Returns an error message if the new `configuration` changes an option that cannot change once the cluster has data,
  * such as `innodb_page_size`.
  */
-export const checkConfigurationChange = (
+export const checkImmutableSettingsUnchanged = (
   previous: Pick<Options, "configuration">,
   desired: Pick<Options, "configuration">,
 ): string | undefined => checkImmutableOptions(lookupIn(previous), lookupIn(desired));

@@ -1,4 +1,4 @@
-import { baseOptionName, settingLine, unquoted } from "./spelling";
+import { optionNameWithoutPrefixes, formatSettingLine, stripQuotes } from "./spelling";
 
 /** A Galera provider option: one entry in `wsrep_provider_options`. */
 interface ProviderOption {
@@ -61,11 +61,11 @@ const forbiddenReasons: [RegExp, string][] = [
 ];
 
 /** The name of the setting that holds all provider options. */
-export const providerOptionsSetting = "wsrep_provider_options";
+export const providerOptionsSettingName = "wsrep_provider_options";
 
 /** Parses a string such as `gcs.fc_limit=256; gcs.fc_factor=0.8` into names and values. */
 export const parseProviderOptions = (text: string): [string, string][] =>
-  unquoted(text)
+  stripQuotes(text)
     .split(";")
     .filter((part) => part.trim() !== "")
     .map((part) => {
@@ -135,9 +135,9 @@ type Setting = [name: string, value: string | number | boolean];
  * lose acknowledged commits: at startup, MariaDB rolls back transactions that are missing from the binary log.
  */
 function withSyncedBinlog(settings: Setting[]): Setting[] {
-  const log = settings.findLast(([key]) => baseOptionName(key) === "log_bin");
-  const isOn = log !== undefined && !/^(loose[_-])?(skip|disable)/i.test(settingLine(...log));
-  return isOn && !settings.some(([key]) => baseOptionName(key) === "sync_binlog")
+  const log = settings.findLast(([key]) => optionNameWithoutPrefixes(key) === "log_bin");
+  const isOn = log !== undefined && !/^(loose[_-])?(skip|disable)/i.test(formatSettingLine(...log));
+  return isOn && !settings.some(([key]) => optionNameWithoutPrefixes(key) === "sync_binlog")
     ? [["sync_binlog", 1], ...settings]
     : settings;
 }
@@ -149,9 +149,11 @@ export function splitProviderOptions(configuration: Record<string, Setting[1]>):
 } {
   const entries = Object.entries(configuration);
   return {
-    settings: withSyncedBinlog(entries.filter(([key]) => baseOptionName(key) !== providerOptionsSetting)),
+    settings: withSyncedBinlog(
+      entries.filter(([key]) => optionNameWithoutPrefixes(key) !== providerOptionsSettingName),
+    ),
     parts: entries
-      .filter(([key]) => baseOptionName(key) === providerOptionsSetting)
+      .filter(([key]) => optionNameWithoutPrefixes(key) === providerOptionsSettingName)
       .flatMap(([, value]) => parseProviderOptions(String(value))),
   };
 }
@@ -170,10 +172,10 @@ export const providerOptionDefault = (setting: string): string => allowedOptions
  * Returns the system variable for a provider option. A server with the `wsrep_provider` plugin, which MariaDB 11.8
  * loads by default, has one variable for each option and rejects changes to `wsrep_provider_options`.
  */
-export const providerOptionVariable = (key: string): string => `wsrep_provider_${key.replaceAll(".", "_")}`;
+export const variableNameOfProviderOption = (key: string): string => `wsrep_provider_${key.replaceAll(".", "_")}`;
 
 /** Converts a provider option's value to the format of its system variable: seconds, a plain number, or ON or OFF. */
-export function toVariableValue(type: string, value: string): string {
+export function toSystemVariableValue(type: string, value: string): string {
   if (type === "BOOLEAN") return /^(yes|true|on|1)$/i.test(value) ? "ON" : "OFF";
   if (duration.test(value)) return String(durationToSeconds(value));
   const [, digits, unit] = /^(\d+)([KMGT])$/i.exec(value) ?? [];
@@ -181,10 +183,10 @@ export function toVariableValue(type: string, value: string): string {
 }
 
 /** The statements that make MariaDB reload its certificates, for both client and replication connections. */
-export const reloadCertificatesInMariadb = `FLUSH SSL;
-SET @plugin = (SELECT COUNT(*) FROM information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME = '${providerOptionVariable("socket.ssl_reload")}');
-EXECUTE IMMEDIATE IF(@plugin, 'SET GLOBAL ${providerOptionVariable("socket.ssl_reload")} = ON', "SET GLOBAL ${providerOptionsSetting} = 'socket.ssl_reload=1'");`;
+export const reloadMariadbCertificatesSql = `FLUSH SSL;
+SET @plugin = (SELECT COUNT(*) FROM information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME = '${variableNameOfProviderOption("socket.ssl_reload")}');
+EXECUTE IMMEDIATE IF(@plugin, 'SET GLOBAL ${variableNameOfProviderOption("socket.ssl_reload")} = ON', "SET GLOBAL ${providerOptionsSettingName} = 'socket.ssl_reload=1'");`;
 
 /** The statements that make Percona XtraDB Cluster reload its certificates. */
-export const reloadCertificatesInPercona = `ALTER INSTANCE RELOAD TLS;
-SET GLOBAL ${providerOptionsSetting} = 'socket.ssl_reload=1';`;
+export const reloadPerconaCertificatesSql = `ALTER INSTANCE RELOAD TLS;
+SET GLOBAL ${providerOptionsSettingName} = 'socket.ssl_reload=1';`;

@@ -1,4 +1,4 @@
-import { baseOptionName, normalizeOptionName } from "./spelling";
+import { optionNameWithoutPrefixes, normalizeOptionName } from "./spelling";
 
 /**
  * For each major version of MariaDB, the removed options that prevent the server from starting. They were found by
@@ -15,4 +15,4 @@ const removedOptions: Record<string, string[]> = {
  */
 export const isRemovedOption = (option: string, version: string | undefined): boolean =>
   !normalizeOptionName(option).startsWith("loose_") &&
-  (removedOptions[version ?? ""] ?? []).includes(baseOptionName(option));
+  (removedOptions[version ?? ""] ?? []).includes(optionNameWithoutPrefixes(option));

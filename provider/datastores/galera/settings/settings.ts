@@ -1,16 +1,16 @@
 import { sh } from "../../../guest/shell";
-import { needsRestart, systemVariableName } from "./dynamic";
+import { optionNeedsRestart, systemVariableName } from "./dynamic";
 import { isReservedSetting } from "../options";
 import {
-  providerOptionsSetting,
+  providerOptionsSettingName,
   isProviderOption,
   userProviderOptions,
-  toVariableValue,
+  toSystemVariableValue,
   providerOptionDefault,
-  providerOptionVariable,
+  variableNameOfProviderOption,
 } from "./providerOptions";
-import { normalizeOptionLine, baseOptionName } from "./spelling";
-import { rootClientCommand, query, quoteSqlString } from "../sql";
+import { normalizeOptionLine, optionNameWithoutPrefixes } from "./spelling";
+import { rootSqlClientCommand, querySqlAsRoot, quoteSqlString } from "../sql";
 import type { GaleraGuest } from "../guest";
 
 /**
@@ -27,15 +27,15 @@ export function parseSettings(text: string): Map<string, string> {
       if (/^# restart \w+$/.test(line)) return [[restartTriggerKey, line]];
       const [, key, value = ""] = /^([a-z][\w.-]*)(?: = (.*))?$/i.exec(line) ?? [];
       if (key === undefined) return [];
-      if (baseOptionName(key) === providerOptionsSetting)
+      if (optionNameWithoutPrefixes(key) === providerOptionsSettingName)
         return userProviderOptions(value).map(([part, partValue]) => [part, `${part} = ${partValue}`]);
-      return isReservedSetting(key) ? [] : [[baseOptionName(key), normalizeOptionLine(line)]];
+      return isReservedSetting(key) ? [] : [[optionNameWithoutPrefixes(key), normalizeOptionLine(line)]];
     }),
   );
 }
 
 /** Returns the unquoted value of a setting in an options file. */
-export const settingValueIn = (text: string, setting: string): string | undefined => {
+export const settingValueInOptionsFile = (text: string, setting: string): string | undefined => {
   const quoted = /^[^ ]+ = (.*)$/.exec(parseSettings(text).get(setting) ?? "")?.[1];
   return quoted?.replace(/^"|"$/g, "").replace(/\\(.)/g, "$1");
 };
@@ -54,8 +54,8 @@ export async function settingsNeedingRestart(guest: GaleraGuest, settings: strin
 
 /** Returns the variable type of each given setting. Settings that cannot be changed at runtime are omitted. */
 async function dynamicSettingTypes(guest: GaleraGuest, settings: string[]): Promise<Map<string, string>> {
-  const live = settings.filter((key) => key !== restartTriggerKey && !needsRestart(key, guest.vendor.name));
-  const parts = live.filter(isProviderOption).map((key): [string, string] => [key, providerOptionsSetting]);
+  const live = settings.filter((key) => key !== restartTriggerKey && !optionNeedsRestart(key, guest.vendor.name));
+  const parts = live.filter(isProviderOption).map((key): [string, string] => [key, providerOptionsSettingName]);
   const variables = new Map(live.map((key) => [variableName(key), key]));
   if (variables.size === 0) return new Map();
   const types = await (guest.vendor.name === "percona" ? typesInPercona : typesInMariadb)(guest, [...variables.keys()]);
@@ -65,7 +65,7 @@ async function dynamicSettingTypes(guest: GaleraGuest, settings: string[]): Prom
 /** Asks MariaDB for the type of each given variable. Read-only variables are omitted. */
 async function typesInMariadb(guest: GaleraGuest, variables: string[]): Promise<[string, string][]> {
   const listed = variables.map(quoteSqlString).join(", ");
-  const rows = await query(
+  const rows = await querySqlAsRoot(
     guest,
     `SELECT LOWER(VARIABLE_NAME), VARIABLE_TYPE FROM information_schema.SYSTEM_VARIABLES WHERE READ_ONLY = 'NO' AND VARIABLE_NAME IN (${listed})`,
   );
@@ -77,7 +77,7 @@ async function typesInMariadb(guest: GaleraGuest, variables: string[]): Promise<
  */
 async function typesInPercona(guest: GaleraGuest, variables: string[]): Promise<[string, string][]> {
   const listed = variables.map(quoteSqlString).join(", ");
-  const rows = parseRows(await query(guest, `SHOW GLOBAL VARIABLES WHERE Variable_name IN (${listed})`));
+  const rows = parseRows(await querySqlAsRoot(guest, `SHOW GLOBAL VARIABLES WHERE Variable_name IN (${listed})`));
   return rows.map(([name, value = ""]) => [name, inferType(name, value)]);
 }
 
@@ -96,7 +96,7 @@ const parseRows = (result: string): [string, string][] =>
 
 /** Returns the name of the system variable for a dynamic setting. */
 const variableName = (key: string): string =>
-  isProviderOption(key) ? providerOptionVariable(key) : systemVariableName(key);
+  isProviderOption(key) ? variableNameOfProviderOption(key) : systemVariableName(key);
 
 /**
  * Returns the options that a server runs with after a change is applied without a restart. Dynamic settings take their
@@ -145,7 +145,8 @@ export async function applyDynamicSettings(guest: GaleraGuest, previous: string,
         {
           key,
           type,
-          value: isProviderOption(key) && type !== providerOptionsSetting ? toVariableValue(type, value) : value,
+          value:
+            isProviderOption(key) && type !== providerOptionsSettingName ? toSystemVariableValue(type, value) : value,
         },
       ];
     })
@@ -182,14 +183,14 @@ interface ApplyResult {
 
 /** Applies settings and reads them back over one connection, because a setting may block new connections. */
 async function applySettings(guest: GaleraGuest, settings: RequestedSetting[]): Promise<ApplyResult> {
-  const variables = settings.filter(({ type }) => type !== providerOptionsSetting);
+  const variables = settings.filter(({ type }) => type !== providerOptionsSettingName);
   const statements = [
     "SET SESSION sql_mode = '';",
     ...settings.map(setStatement),
     ...variables.map(({ key }) => `SELECT '${key}', @@GLOBAL.${variableName(key)};`),
   ];
   const lines = (
-    await guest.run(`${rootClientCommand(guest)} --connect-timeout=5 --force 2>&1 || true`, statements.join("\n"))
+    await guest.run(`${rootSqlClientCommand(guest)} --connect-timeout=5 --force 2>&1 || true`, statements.join("\n"))
   ).split("\n");
   const errors = new Map<string, string>();
   for (const line of lines.filter((each) => each.startsWith("ERROR"))) {
@@ -205,9 +206,9 @@ async function applySettings(guest: GaleraGuest, settings: RequestedSetting[]): 
 }
 
 function setStatement({ key, type, value }: RequestedSetting): string {
-  if (type === providerOptionsSetting) {
+  if (type === providerOptionsSettingName) {
     const part = quoteSqlString(`${key}=${value}`);
-    return `SET GLOBAL ${providerOptionsSetting} = ${part};`;
+    return `SET GLOBAL ${providerOptionsSettingName} = ${part};`;
   }
   return `SET GLOBAL ${variableName(key)} = ${sqlLiteral(type, value)};`;
 }
@@ -243,9 +244,9 @@ async function valuesAtNextStart(
   if (variables.length === 0) return new Map(parts);
   const next = await queryStartupValues(
     guest,
-    serverWithOptionsScript(guest),
+    runMysqldWithOptionsScript(guest),
     variables,
-    await withInstalledPlugins(guest, options),
+    await addInstalledPluginsToOptions(guest, options),
   );
   if (next.get("default_time_zone") === noDefaultValueText) next.set("default_time_zone", "SYSTEM");
   return new Map([...parts, ...next]);
@@ -277,7 +278,7 @@ export async function queryStartupValues(
       .map((line): [string, string] => {
         const [, name = "", value = ""] = /^(\S+)\s+(.*)$/.exec(line) ?? [];
         return [
-          baseOptionName(name),
+          optionNameWithoutPrefixes(name),
           value
             .trim()
             .replace(/^TRUE$/, "ON")
@@ -291,8 +292,8 @@ export async function queryStartupValues(
  * Adds a `plugin_load_add` line to the options for each plugin in `mysql.plugin`. A server that only validates options
  * does not read that table, so it would not recognize the settings of these plugins.
  */
-export async function withInstalledPlugins(guest: GaleraGuest, options: string): Promise<string> {
-  const rows = await query(guest, "SELECT DISTINCT dl FROM mysql.plugin").catch(() => "");
+export async function addInstalledPluginsToOptions(guest: GaleraGuest, options: string): Promise<string> {
+  const rows = await querySqlAsRoot(guest, "SELECT DISTINCT dl FROM mysql.plugin").catch(() => "");
   return [
     "[mysqld]",
     ...rows
@@ -311,7 +312,7 @@ export async function withInstalledPlugins(guest: GaleraGuest, options: string):
  * apply. If a server is already running, the script uses a temporary data directory, because a second server would
  * report the open tables as corrupt.
  */
-export function serverWithOptionsScript(guest: GaleraGuest): string {
+export function runMysqldWithOptionsScript(guest: GaleraGuest): string {
   const { daemon, optionsFile } = guest.vendor;
   return `folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT; cat >"$folder/options"; chown -R mysql "$folder"
 server() {

@@ -69,15 +69,15 @@ export const normalizeOptionName = (option: string): string => option.toLowerCas
  * Returns the name of the setting that an option controls, without prefixes. For example, `skip_slow_query_log` turns
  * off `slow_query_log`, whereas `skip_name_resolve` is an option in its own right.
  */
-export function baseOptionName(option: string): string {
+export function optionNameWithoutPrefixes(option: string): string {
   const name = normalizeOptionName(option);
   const [prefix = "", loose] = prefixes.exec(name) ?? [];
   if (prefix === "" || (loose === undefined && booleanOptions.has(name))) return name;
-  return baseOptionName(name.slice(prefix.length));
+  return optionNameWithoutPrefixes(name.slice(prefix.length));
 }
 
 /** Removes the quotes around a whole value, which users may write as they would in an options file. */
-export const unquoted = (value: string): string => /^\s*(["'])((?:(?!\1)[^])*)\1\s*$/.exec(value)?.[2] ?? value;
+export const stripQuotes = (value: string): string => /^\s*(["'])((?:(?!\1)[^])*)\1\s*$/.exec(value)?.[2] ?? value;
 
 /** Returns an options file line that sets an option to the value verbatim. */
 export const verbatimOptionLine = (option: string, value: string | number | boolean): string =>
@@ -87,10 +87,10 @@ export const verbatimOptionLine = (option: string, value: string | number | bool
  * Formats a user's setting as a line of an options file. A value that MariaDB would misread is translated: for example,
  * `sync_binlog: true` becomes 1.
  */
-export function settingLine(option: string, value: string | number | boolean): string {
-  const name = baseOptionName(option);
+export function formatSettingLine(option: string, value: string | number | boolean): string {
+  const name = optionNameWithoutPrefixes(option);
   const hasPrefix = name !== normalizeOptionName(option);
-  const text = unquoted(String(value));
+  const text = stripQuotes(String(value));
   const line = hasPrefix ? undefined : fileOptionLine(name, text);
   if (line !== undefined) return line;
   if (text === "" && (booleanOptions.has(name) || hasPrefix)) return option;

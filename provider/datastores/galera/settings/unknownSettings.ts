@@ -1,21 +1,21 @@
 import { dirname } from "node:path";
-import type { Software } from "../../../planning/versions";
+import type { VendorAndVersion } from "../../../planning/versions";
 import {
-  checkSettingNames,
+  findUnrecognizedSettings as checkSettingNames,
   readKnownSettings,
   type UnknownSetting,
   type KnownSettings,
 } from "../../../member/knownSettings";
-import { baseOptionName, normalizeOptionName } from "./spelling";
+import { optionNameWithoutPrefixes, normalizeOptionName } from "./spelling";
 
 /**
  * Returns the settings whose names the desired server version may not recognize. Abbreviated names and names that start
  * with `loose_` are not reported, because the server accepts both.
  */
-export const unknownSettings = (settings: string[], desired: Software): UnknownSetting[] =>
+export const findUnrecognizedSettings = (settings: string[], desired: VendorAndVersion): UnknownSetting[] =>
   checkSettingNames(
     settings.filter((setting) => !normalizeOptionName(setting).startsWith("loose_")),
-    { plain: baseOptionName, isMeantBy: matchesSetting },
+    { plain: optionNameWithoutPrefixes, isMeantBy: matchesSetting },
     knownOptionsOf(desired.vendor),
     desired,
   );
@@ -27,6 +27,6 @@ const knownOptionsOf = (vendor = "mariadb"): KnownSettings =>
   );
 
 function matchesSetting(setting: string): (name: string) => boolean {
-  const spellings = [normalizeOptionName(setting), baseOptionName(setting)];
+  const spellings = [normalizeOptionName(setting), optionNameWithoutPrefixes(setting)];
   return (name) => spellings.some((each) => name.startsWith(each));
 }

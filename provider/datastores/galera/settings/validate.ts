@@ -1,4 +1,4 @@
-import { serverWithOptionsScript, withInstalledPlugins } from "./settings";
+import { runMysqldWithOptionsScript, addInstalledPluginsToOptions } from "./settings";
 import type { GaleraGuest } from "../guest";
 
 /**
@@ -11,13 +11,13 @@ export async function validateOptionsOnServer(guest: GaleraGuest, text: string):
   const validate = async (options: string) =>
     parseValidationOutput(
       await guest.probe(
-        `${serverWithOptionsScript(guest)} ${guest.vendor.validate} 2>&1 >/dev/null || echo "exit status $?"`,
+        `${runMysqldWithOptionsScript(guest)} ${guest.vendor.validate} 2>&1 >/dev/null || echo "exit status $?"`,
         options,
       ),
     );
   const withoutPlugins = await validate(text);
   const { errors, warnings } = withoutPlugins.errors.some((line) => line.startsWith("unknown "))
-    ? await validate(await withInstalledPlugins(guest, text))
+    ? await validate(await addInstalledPluginsToOptions(guest, text))
     : withoutPlugins;
   for (const warning of warnings) guest.log(`configuration: ${guest.vendor.title} warns: ${warning}`);
   return errors.length > 0

@@ -1,15 +1,15 @@
-import { eventually } from "../../../eventually";
-import { claimDataScriptPath } from "../../../guest/guard";
+import { waitUntil } from "../../../waiting";
+import { takeDataOwnershipScriptPath } from "../../../guest/guard";
 import { printMajorVersionScript } from "../../../guest/packages";
 import { sh } from "../../../guest/shell";
 import {
   dataPath,
   legacyUpgradeInfoFile,
-  noStateUuidCondition,
+  stateUuidMissingShellTest,
   upgradeInfoFile,
   stateTransferIndicatorFile,
 } from "../settings/configuration";
-import { diskActivityWaitOptions } from "../actions/gates";
+import { waitOptionsWhileDiskIsBusy } from "../actions/gates";
 import type { GaleraGuest } from "../guest";
 
 const unit = "datastores-upgrade";
@@ -28,7 +28,7 @@ const tablesMatchServer = (atLeast: "ge" | "ge-nl"): string =>
  * A shell condition that holds if the member has no data, or if a full state transfer will replace its data because it
  * has no state UUID.
  */
-const hasNoDataToKeep = `[ ! -e ${dataPath}/${stateTransferIndicatorFile.split("/")[1]!} ] || ${noStateUuidCondition}`;
+const hasNoDataToKeep = `[ ! -e ${dataPath}/${stateTransferIndicatorFile.split("/")[1]!} ] || ${stateUuidMissingShellTest}`;
 /** A shell condition that holds if no table needs an upgrade. Tables with no recorded version count as outdated. */
 const tablesAreCurrent = `{ ${hasNoDataToKeep} || ${tablesMatchServer("ge")}; }`;
 
@@ -82,7 +82,7 @@ const repairCommand = checkTablesCommand(`${socketFlag} --auto-repair`);
  * because it records the tables as upgraded even if it failed to upgrade them.
  */
 export const offlineUpgradeScript = `set -o pipefail
-[ ! -e ${claimDataScriptPath} ] || ${claimDataScriptPath} || exit
+[ ! -e ${takeDataOwnershipScriptPath} ] || ${takeDataOwnershipScriptPath} || exit
 install -d -m 755 -o mysql -g root /run/mysqld
 mariadbd --user=mysql --wsrep-on=OFF --wsrep-provider=none --skip-networking --skip-slave-start --event-scheduler=OFF ${permissiveFlags} --socket=${socket} --pid-file=/run/mysqld/tables.pid --disable-log-error &
 server=$!
@@ -108,7 +108,7 @@ exit $ended`;
  * This must happen before the member joins the cluster. On 11.8, a system-versioned table from 10.11 appears empty
  * until it is upgraded, and a replicated write to that table gets the member evicted.
  */
-export async function upgradeTables(guest: GaleraGuest): Promise<boolean> {
+export async function upgradeTablesOffline(guest: GaleraGuest): Promise<boolean> {
   if (guest.vendor.upgradesItself) return false;
   await waitForUpgradeToEnd(guest);
   if (!(await needsTableUpgrade(guest))) return false;
@@ -175,7 +175,7 @@ const needsTableUpgrade = async (guest: GaleraGuest): Promise<boolean> =>
 
 /** Waits until no table upgrade is running. A oneshot unit stays `activating` while it runs. */
 const waitForUpgradeToEnd = (guest: GaleraGuest): Promise<void> =>
-  eventually(`the tables of ${guest.name} to be upgraded`, diskActivityWaitOptions(guest), async () =>
+  waitUntil(`the tables of ${guest.name} to be upgraded`, waitOptionsWhileDiskIsBusy(guest), async () =>
     (await guest.probe(
       sh`case "$(systemctl is-active ${unit} || true)" in active|activating|deactivating) echo yes;; *) ! pgrep -x ${"mariadb-upgrade|mysql_upgrade|debian-start"} >/dev/null || echo yes;; esac`,
     )) === ""
@@ -190,7 +190,7 @@ const waitForUpgradeToEnd = (guest: GaleraGuest): Promise<void> =>
 export const recordTableVersionScript = `[ ! -e ${dataPath} ] || [ -s ${versionFile} ] || [ -s ${legacyVersionFile} ] || printf %s "$(${printMajorVersionScript("mariadb-server")})" >${versionFile}`;
 
 /** A script that the member's unit runs before each start. It blocks an automatic start with outdated tables. */
-export const outdatedTablesGuard = {
+export const blockStartIfTablesOutdated = {
   path: "/usr/local/lib/datastores/tables-are-upgraded",
   text: `#!/bin/sh
 # A boot does not start a member with tables of an older version: a run upgrades them first, and then lets it start.

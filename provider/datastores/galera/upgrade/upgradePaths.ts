@@ -1,6 +1,6 @@
 import type { MajorUpgrade, UpgradePaths } from "../../../planning/versions";
 import type { Step } from "../../../planning/step";
-import type { Desired } from "../../../planning/spec";
+import type { DesiredClusterState } from "../../../planning/spec";
 import type { Options } from "../options";
 import { isServing, type Status } from "../status";
 
@@ -26,8 +26,8 @@ export const upgradePaths: Record<Options["vendor"], UpgradePaths> = {
  * No step is planned while a canary rollout has upgraded only some members. None is planned for Percona either, whose
  * members always use their own version's defaults.
  */
-export function planSwitchToNewDefaults(
-  { members, vendor }: Desired,
+export function planDefaultsSwitchAfterUpgrade(
+  { members, vendor }: DesiredClusterState,
   observed: Record<string, Status>,
   upgrades: Record<string, MajorUpgrade>,
 ): Step<"configure">[] {

@@ -5,8 +5,8 @@ import { escapeMariadbValue } from "../../../member/template";
 import { memberNamesOf, type Member } from "../../../planning/spec";
 import { findServingMembers, type GaleraContext } from "../actions/gates";
 import { noDefaultValueText, queryStartupValues } from "../settings/settings";
-import { execute, quoteSqlString } from "../sql";
-import { guestOf, type GaleraGuest } from "../guest";
+import { executeSqlAsRoot, quoteSqlString } from "../sql";
+import { connectToMember, type GaleraGuest } from "../guest";
 
 /**
  * The one setting whose default is always overridden, so that each character set keeps its old default collation.
@@ -31,7 +31,7 @@ export const versionDependentSettings = [
  * The options file that keeps version-dependent defaults, such as the collation, the same on all members. It is read
  * before the main options file, so the user's `configuration` overrides it.
  */
-export const versionDefaultsFile = "/etc/mysql/mariadb.conf.d/98-datastore-versions.cnf";
+export const versionDependentOptionsFile = "/etc/mysql/mariadb.conf.d/98-datastore-versions.cnf";
 
 const pendingMarker = "# The server that runs is still to be given these.";
 const olderDefaultsPattern = `^(collation_server|${pendingMarker})`;
@@ -39,7 +39,7 @@ const olderDefaultsPattern = `^(collation_server|${pendingMarker})`;
  * A shell condition that holds if an upgraded member still uses the default settings of the previous major version. It
  * also holds if the switch to the new defaults was interrupted.
  */
-export const olderDefaultsCondition = sh`grep -Eqs ${olderDefaultsPattern} ${versionDefaultsFile}`;
+export const usesOldVersionDefaultsShellTest = sh`grep -Eqs ${olderDefaultsPattern} ${versionDependentOptionsFile}`;
 
 type Settings = Map<string, string>;
 
@@ -59,16 +59,18 @@ interface DefaultsStatus {
  *
  * An existing cluster that has no file for these defaults gets one only when its members have different versions.
  */
-export async function alignVersionDefaults(
+export async function alignDefaultsAcrossVersions(
   cluster: GaleraContext,
   { name }: Member,
   isRunning: boolean,
 ): Promise<void> {
-  const guest = await guestOf(cluster, name);
+  const guest = await connectToMember(cluster, name);
   if (guest.vendor.upgradesItself) return;
   const self = await observeDefaults(guest);
   const peers = await relevantPeers(cluster, name);
-  const observations = peers.map(async (other) => guestOf(cluster, other).then(observeDefaults, () => undefined));
+  const observations = peers.map(async (other) =>
+    connectToMember(cluster, other).then(observeDefaults, () => undefined),
+  );
   const others = (await Promise.all(observations)).filter((status) => status !== undefined);
   const source = findDefaultsSource(self, others, isRunning);
   if (source !== undefined) {
@@ -116,11 +118,11 @@ async function useOwnVersionDefaults(guest: GaleraGuest, isRunning: boolean): Pr
   await writeSettings(guest, new Map());
 }
 
-const printIfFileExists = sh`[ ! -e ${versionDefaultsFile} ] || echo alike=yes`;
+const printIfFileExists = sh`[ ! -e ${versionDependentOptionsFile} ] || echo alike=yes`;
 
 async function observeDefaults(guest: GaleraGuest): Promise<DefaultsStatus> {
   const output = await guest.probe(
-    `echo "version=$(${printMajorVersionScript("mariadb-server")} || true)"; ${printIfFileExists}; ! ${olderDefaultsCondition} || echo older=yes`,
+    `echo "version=$(${printMajorVersionScript("mariadb-server")} || true)"; ${printIfFileExists}; ! ${usesOldVersionDefaultsShellTest} || echo older=yes`,
   );
   const { version, alike, older } = parseKeyValues(output);
   return { guest, hasFile: alike === "yes", hasOlder: older === "yes", ...(version && { version }) };
@@ -137,7 +139,7 @@ async function writeSettings(guest: GaleraGuest, settings: Settings, isPending =
     .map(([key, value]) => `${key} = ${escapeMariadbValue(value)}`);
   if (lines.length === 0) return false;
   const text = [isPending && pendingMarker, "[mysqld]", ...lines].filter(Boolean).join("\n");
-  return guest.write(versionDefaultsFile, `${text}\n`);
+  return guest.write(versionDependentOptionsFile, `${text}\n`);
 }
 
 /**
@@ -158,5 +160,8 @@ mariadbd --user=mysql --datadir="$folder"`,
 /** Applies the values that the server would have after a restart to the running server. */
 async function applyStartupValues(guest: GaleraGuest): Promise<void> {
   const settings = [...(await readStartupValues(guest))];
-  await execute(guest, settings.map(([key, value]) => `SET GLOBAL ${key} = ${quoteSqlString(value)};`).join("\n"));
+  await executeSqlAsRoot(
+    guest,
+    settings.map(([key, value]) => `SET GLOBAL ${key} = ${quoteSqlString(value)};`).join("\n"),
+  );
 }

@@ -1,4 +1,4 @@
-import { baseOptionName, normalizeOptionName, unquoted } from "../settings/spelling";
+import { optionNameWithoutPrefixes, normalizeOptionName, stripQuotes } from "../settings/spelling";
 
 type Configuration = Record<string, string | number | boolean>;
 
@@ -35,7 +35,7 @@ export function validatePerconaSetting(
   configuration: Configuration,
   version?: string,
 ): string | undefined {
-  const name = baseOptionName(key);
+  const name = optionNameWithoutPrefixes(key);
   if (Object.hasOwn(managedSettings, name)) return `cannot be set, because ${managedSettings[name]}. Remove it`;
   if (version === "8.4" && optionsRemovedIn84.includes(name) && !normalizeOptionName(key).startsWith("loose_"))
     return "cannot be set, because Percona XtraDB Cluster 8.4 no longer has this option and would not start. Remove it";
@@ -48,4 +48,6 @@ export function validatePerconaSetting(
 
 /** Returns the value of an option under any spelling of its name, or an empty string if it is not set. */
 const configuredValue = (name: string, configuration: Configuration): string =>
-  unquoted(String(Object.entries(configuration).findLast(([key]) => baseOptionName(key) === name)?.[1] ?? ""));
+  stripQuotes(
+    String(Object.entries(configuration).findLast(([key]) => optionNameWithoutPrefixes(key) === name)?.[1] ?? ""),
+  );

@@ -1,12 +1,12 @@
 import { Refused } from "../../../errors";
-import { eventually } from "../../../eventually";
+import { waitUntil } from "../../../waiting";
 import type { Guest } from "../../../guest/guest";
 import { memberNamesOf } from "../../../planning/spec";
-import { waitForAgreement } from "../cluster/agreement";
-import { requireView, shortWaitSeconds, queryServers, type ServerViews } from "../cluster/polling";
+import { waitForClusterAgreement } from "../cluster/agreement";
+import { requireMemberView, shortTimeoutSeconds, queryServers, type ServerViews } from "../cluster/polling";
 import { memberAddress, runReadCommands, runWriteCommands, type RedisContext } from "../cluster/client";
 import { port } from "../settings/configuration";
-import { isEstablished, findSelfNode } from "../cluster/nodes";
+import { isPastHandshakeWithAddress, findSelfNode } from "../cluster/nodes";
 import type { ActionHandler } from "./prepare";
 import { shardOf } from "../status";
 import { intersectSlots, divideSlotsEvenly, unionSlots, complementSlots, parseSlots } from "../slots/slots";
@@ -18,7 +18,7 @@ interface InitialPrimary {
 }
 
 /** Forms a cluster from the first member of each shard, and divides the slots among them. */
-export const bootstrap: ActionHandler = async (cluster) => {
+export const bootstrapCluster: ActionHandler = async (cluster) => {
   const members = memberNamesOf(cluster.spec);
   const firstMembers = members.filter((name) => members.find((other) => shardOf(other) === shardOf(name)) === name);
   const primaries = await Promise.all(
@@ -29,7 +29,7 @@ export const bootstrap: ActionHandler = async (cluster) => {
   await assignEpochs(cluster, primaries, views);
   await introducePrimaries(cluster, primaries);
   await assignSlots(cluster, primaries);
-  await waitForAgreement(cluster, firstMembers, primaries[0]!.guest, "in");
+  await waitForClusterAgreement(cluster, firstMembers, primaries[0]!.guest, "in");
 };
 
 async function refuseIfNotEmpty(
@@ -39,7 +39,7 @@ async function refuseIfNotEmpty(
 ): Promise<void> {
   for (const { name, guest } of primaries) {
     // Throws if the member did not respond.
-    requireView(views, name);
+    requireMemberView(views, name);
     const [keys] = await runReadCommands(guest, authority, [["DBSIZE"]]);
     if (keys !== 0)
       throw new Refused(
@@ -57,7 +57,7 @@ async function assignEpochs(
   views: ServerViews,
 ): Promise<void> {
   for (const [index, { name, guest }] of primaries.entries()) {
-    const { nodes } = requireView(views, name);
+    const { nodes } = requireMemberView(views, name);
     if (nodes.length === 1 && findSelfNode(nodes).epoch === 0)
       await runWriteCommands(guest, authority, [["CLUSTER", "SET-CONFIG-EPOCH", index + 1]]);
   }
@@ -72,16 +72,20 @@ async function introducePrimaries(cluster: RedisContext, primaries: InitialPrima
     cluster.authority,
     others.map(({ name }) => ["CLUSTER", "MEET", memberAddress(cluster, name), port]),
   );
-  await eventually(`${all.join(", ")} to know each other`, { seconds: shortWaitSeconds, log: guest.log }, async () => {
-    const views = await queryServers(cluster, all);
-    const ids = [...views.values()].map(({ id }) => id);
-    const knowsAll = (name: string) => {
-      const known = views.get(name)?.nodes.filter(isEstablished) ?? [];
-      return ids.every((id) => known.some((node) => node.id === id));
-    };
-    const waiting = all.filter((name) => !knowsAll(name));
-    return waiting.length === 0 || `some nodes are still unknown to ${waiting.join(", ")}`;
-  });
+  await waitUntil(
+    `${all.join(", ")} to know each other`,
+    { seconds: shortTimeoutSeconds, log: guest.log },
+    async () => {
+      const views = await queryServers(cluster, all);
+      const ids = [...views.values()].map(({ id }) => id);
+      const knowsAll = (name: string) => {
+        const known = views.get(name)?.nodes.filter(isPastHandshakeWithAddress) ?? [];
+        return ids.every((id) => known.some((node) => node.id === id));
+      };
+      const waiting = all.filter((name) => !knowsAll(name));
+      return waiting.length === 0 || `some nodes are still unknown to ${waiting.join(", ")}`;
+    },
+  );
 }
 
 /** Assigns each primary its share of the slots. Skips slots that an interrupted run has already assigned. */

@@ -1,11 +1,11 @@
 import type { Guest } from "../../../guest/guest";
 import { memberNamesOf } from "../../../planning/spec";
-import { waitForAgreement } from "../cluster/agreement";
+import { waitForClusterAgreement } from "../cluster/agreement";
 import { queryServers, type ServerViews } from "../cluster/polling";
 import { runWriteCommands, type Command, type RedisContext } from "../cluster/client";
-import { waitForEarlierMove } from "../slots/move";
-import { hasFailed, isSelf, findSelfNode } from "../cluster/nodes";
-import { findStraySlots } from "../slots/strayKeys";
+import { waitForRunningSlotMove } from "../slots/move";
+import { isNodeFailed, hasMyselfFlag, findSelfNode } from "../cluster/nodes";
+import { findUnownedSlotsWithKeys } from "../slots/strayKeys";
 
 /**
  * Cleans up after interrupted runs, then waits until the members agree on the cluster state.
@@ -15,12 +15,12 @@ import { findStraySlots } from "../slots/strayKeys";
  * - Failed nodes that are not members are removed with `CLUSTER FORGET`.
  */
 export async function cleanUpClusterState(cluster: RedisContext, logGuest: Guest): Promise<void> {
-  await waitForEarlierMove(cluster);
+  await waitForRunningSlotMove(cluster);
   const members = memberNamesOf(cluster.spec);
   const views = await queryServers(cluster, members);
   const straysByMember = await Promise.all(
     [...views].map(async ([name, { nodes }]) =>
-      findStraySlots(await cluster.guest(name), cluster.authority, findSelfNode(nodes)),
+      findUnownedSlotsWithKeys(await cluster.guest(name), cluster.authority, findSelfNode(nodes)),
     ),
   );
   const strays = straysByMember.flat();
@@ -30,7 +30,7 @@ export async function cleanUpClusterState(cluster: RedisContext, logGuest: Guest
     await closeOpenSlots(cluster, views, strays);
     await forgetFailedNodes(cluster, views);
   }
-  await waitForAgreement(cluster, members, logGuest, strays.length > 0 ? "in" : "exactly");
+  await waitForClusterAgreement(cluster, members, logGuest, strays.length > 0 ? "in" : "exactly");
 }
 
 /**
@@ -56,17 +56,17 @@ async function forgetFailedNodes(cluster: RedisContext, views: ServerViews): Pro
   const ids = [...views.values()].map(({ id }) => id);
   const failedNodes = [...views.values()]
     .flatMap(({ nodes }) => nodes)
-    .filter((node) => !ids.includes(node.id) && hasFailed(node) && node.slots === "");
-  for (const id of new Set(failedNodes.map((node) => node.id))) await forgetNode(cluster, views, id);
+    .filter((node) => !ids.includes(node.id) && isNodeFailed(node) && node.slots === "");
+  for (const id of new Set(failedNodes.map((node) => node.id))) await forgetNodeOnAllMembers(cluster, views, id);
 }
 
 /**
  * Runs `CLUSTER FORGET` for a node on every other member that knows it. The commands run in parallel, because a member
  * that still knew the node would reintroduce it through gossip.
  */
-export async function forgetNode(cluster: RedisContext, views: ServerViews, id: string): Promise<void> {
+export async function forgetNodeOnAllMembers(cluster: RedisContext, views: ServerViews, id: string): Promise<void> {
   const membersThatKnowNode = [...views].filter(([, { nodes }]) =>
-    nodes.some((node) => node.id === id && !isSelf(node)),
+    nodes.some((node) => node.id === id && !hasMyselfFlag(node)),
   );
   await Promise.all(
     membersThatKnowNode.map(async ([name]) =>

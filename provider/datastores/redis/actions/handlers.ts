@@ -1,16 +1,16 @@
 import { mountDataVolume } from "../../../member/prepare";
-import { bootstrap } from "./bootstrap";
-import { hold } from "./hold";
-import { join } from "./join";
-import { leave } from "./leave";
-import { rebuild, resize, restart } from "./maintenance";
+import { bootstrapCluster } from "./bootstrap";
+import { stopMemberAndKeepStopped } from "./hold";
+import { joinMemberToCluster } from "./join";
+import { removeMemberFromCluster } from "./leave";
+import { rebuildMemberServer, resizeMemberServer, restartMember } from "./maintenance";
 import { moveSlots } from "../slots/move";
 import type { Action } from "../plan";
-import { configure, install, secure, type ActionHandler } from "./prepare";
-import { promote } from "../failover/promote";
+import { configureMember, installRedisPackages, updateClientAclUser, type ActionHandler } from "./prepare";
+import { promoteReplica } from "../failover/promote";
 import { saveToDisk } from "../persistence/saving";
-import { clean, start } from "./start";
-import { verify } from "./verify";
+import { resetMemberData, startMember } from "./start";
+import { verifyMemberHealth } from "./verify";
 
 /**
  * Migrates slots to another member, and waits until that member has saved the keys to disk.
@@ -26,21 +26,21 @@ const move: ActionHandler = async (cluster, member, step) => {
 };
 
 /** The function that performs each kind of plan step on a member, by action name. */
-export const handlers: Record<Action, ActionHandler> = {
-  install,
+export const handlersByAction: Record<Action, ActionHandler> = {
+  install: installRedisPackages,
   mount: mountDataVolume,
-  configure,
-  secure,
-  clean,
-  start,
-  bootstrap,
-  join,
+  configure: configureMember,
+  secure: updateClientAclUser,
+  clean: resetMemberData,
+  start: startMember,
+  bootstrap: bootstrapCluster,
+  join: joinMemberToCluster,
   move,
-  promote,
-  leave,
-  restart,
-  resize,
-  rebuild,
-  hold,
-  verify,
+  promote: promoteReplica,
+  leave: removeMemberFromCluster,
+  restart: restartMember,
+  resize: resizeMemberServer,
+  rebuild: rebuildMemberServer,
+  hold: stopMemberAndKeepStopped,
+  verify: verifyMemberHealth,
 };

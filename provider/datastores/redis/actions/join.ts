@@ -5,8 +5,8 @@ import { mountPoint } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
 import type { Step } from "../../../planning/step";
 import type { Member } from "../../../planning/spec";
-import { waitForAgreement } from "../cluster/agreement";
-import { requireView, queryServers, type ServerViews } from "../cluster/polling";
+import { waitForClusterAgreement } from "../cluster/agreement";
+import { requireMemberView, queryServers, type ServerViews } from "../cluster/polling";
 import {
   memberAddress,
   runReadCommands,
@@ -16,19 +16,19 @@ import {
 } from "../cluster/client";
 import { dataPath, port } from "../settings/configuration";
 import { waitUntilSynced } from "../failover/replication";
-import { isEstablished, findSelfNode, type Node } from "../cluster/nodes";
+import { isPastHandshakeWithAddress, findSelfNode, type Node } from "../cluster/nodes";
 import type { Action } from "../plan";
 import type { ActionHandler } from "./prepare";
 import { shardPeers } from "../shards";
-import { clean, start } from "./start";
-import { stopSafely } from "../failover/stopAndPromote";
+import { resetMemberData, startMember } from "./start";
+import { stopServerSafely } from "../failover/stopAndPromote";
 
 /** Adds a member to the cluster, and makes it a replica of its shard's primary. */
-export const join: ActionHandler = async (cluster, member, step) => {
+export const joinMemberToCluster: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const views = await meetCluster(cluster, member, guest);
   const primary = primaryToReplicate(member.name, views);
-  const { nodes, info } = requireView(views, member.name);
+  const { nodes, info } = requireMemberView(views, member.name);
   const self = findSelfNode(nodes);
   if (!primary || self.slots !== "") return;
   const isPrimary = self.of === undefined;
@@ -38,7 +38,7 @@ export const join: ActionHandler = async (cluster, member, step) => {
   const hasServed = isPrimary && Number(info.master_repl_offset ?? 0) > 0;
   if (keys !== 0 || hasServed) {
     await restartWithoutData(cluster, member, step);
-    return join(cluster, member, step);
+    return joinMemberToCluster(cluster, member, step);
   }
   if (self.of !== primary.id) await runWriteCommands(guest, cluster.authority, [["CLUSTER", "REPLICATE", primary.id]]);
   await waitUntilSynced(cluster, guest, primary.id);
@@ -50,7 +50,7 @@ export const join: ActionHandler = async (cluster, member, step) => {
  */
 async function meetCluster(cluster: RedisContext, member: Member, guest: Guest): Promise<ServerViews> {
   const views = await queryServers(cluster, allMemberNames(cluster));
-  const memberView = requireView(views, member.name);
+  const memberView = requireMemberView(views, member.name);
   const inCluster = [...views].filter(([name, { nodes }]) => name !== member.name && nodes.length > 1);
   if (inCluster.length === 0)
     throw new Refused(
@@ -71,11 +71,11 @@ async function meetCluster(cluster: RedisContext, member: Member, guest: Guest):
       ["CLUSTER", "MEET", memberAddress(cluster, member.name), port],
     ]);
   const all = [...inCluster.map(([name]) => name), member.name];
-  return waitForAgreement(cluster, all, guest, "in");
+  return waitForClusterAgreement(cluster, all, guest, "in");
 }
 
 const knows = ({ nodes }: ServerView, { id }: ServerView): boolean =>
-  nodes.some((node) => node.id === id && isEstablished(node));
+  nodes.some((node) => node.id === id && isPastHandshakeWithAddress(node));
 
 /** Returns the primary that a member should replicate: the one that owns its shard's slots, or will own them. */
 function primaryToReplicate(name: string, views: ServerViews): Node | undefined {
@@ -98,9 +98,9 @@ async function restartWithoutData(cluster: RedisContext, member: Member, step: S
   guest.log(
     "another member has taken over this member's slots; moving its old data aside on the volume and starting a full sync",
   );
-  await stopSafely({ cluster, guest, step }, "copy");
-  await clean(cluster, member, { do: "clean", on: [member.name] });
-  await start(cluster, member, { do: "start", on: [member.name] });
+  await stopServerSafely({ cluster, guest, step }, "copy");
+  await resetMemberData(cluster, member, { do: "clean", on: [member.name] });
+  await startMember(cluster, member, { do: "start", on: [member.name] });
 }
 
 async function refuseIfNoSpaceForCopy(guest: Guest): Promise<void> {

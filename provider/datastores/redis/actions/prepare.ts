@@ -1,5 +1,5 @@
 import { dirname } from "node:path/posix";
-import type { Authority } from "../../../document/inputs";
+import type { CertificateAuthority } from "../../../document/inputs";
 import { trustBundleOf } from "../../../security/bundle";
 import { errorMessage } from "../../../errors";
 import { markCertificatesLoaded, waitUntilCertificateIsServed, writeCertificates } from "../../../guest/certificates";
@@ -13,33 +13,33 @@ import type { Step } from "../../../planning/step";
 import type { Member } from "../../../planning/spec";
 import { runWriteCommands, queryServer, type Command, type RedisContext, type ServerView } from "../cluster/client";
 import {
-  busPort,
-  clientUserLine,
-  acceptedClientUserLines,
-  clientUserRules,
+  clusterBusPort,
+  defaultUserAclLine,
+  upToDateDefaultUserAclLines,
+  defaultUserAclRules,
   dataDirectory,
-  dataFile,
+  persistenceFileName,
   dataPath,
-  packagePrefixes,
+  packageNamePrefixes,
   configDirectory,
-  headerLineCount,
-  accountsPerAuthority,
+  configHeaderLineCount,
+  adminAndReplicaUsersPerCa,
   configFile,
   renderConfigFile,
   requiredPackages,
   aptPreferencesFile,
   aptPreferences,
   port,
-  runningHeaderFile,
-  headerAfterLiveUpdate,
+  runningSettingsFile,
+  configHeaderAfterConfigSet,
   sha256,
   aclUsers,
-  vendorOf,
-  withClientUser,
+  vendorPackagesAndUser,
+  replaceDefaultUserAclLine,
 } from "../settings/configuration";
 import { crashHookPath, crashHookScript } from "../persistence/crashHook";
 import { queryServerOnceLoaded } from "../cluster/polling";
-import { memoryBasedLimits, startupConfigFile, writeStartupConfigScript } from "../settings/limits";
+import { replicationLimitsForMemory, startupConfigFile, writeStartupConfigScript } from "../settings/limits";
 import { applyLiveSettings } from "../settings/live";
 import { lowMemoryWarning } from "../requirements";
 import type { Options } from "../options";
@@ -52,22 +52,22 @@ const sysctlFile = "/etc/sysctl.d/60-datastore-redis.conf";
 
 /** Returns the server's package, the name prefixes of the packages that are upgraded with it, and its systemd unit. */
 export function serverPackages(options: Options): ServerPackages {
-  const { server } = vendorOf(options);
-  return { server: { name: server }, families: packagePrefixes, unit: `${server}.service` };
+  const { server } = vendorPackagesAndUser(options);
+  return { server: { name: server }, families: packageNamePrefixes, unit: `${server}.service` };
 }
 
-export const install: ActionHandler = async (cluster, member) => {
+export const installRedisPackages: ActionHandler = async (cluster, member) => {
   const { spec } = cluster;
   const guest = await cluster.guest(member.name);
-  const { server } = vendorOf(spec.options);
-  await excludeFromUnattendedUpgrades(guest, packagePrefixes);
+  const { server } = vendorPackagesAndUser(spec.options);
+  await excludeFromUnattendedUpgrades(guest, packageNamePrefixes);
   await excludeFromNeedrestart(guest, `${server}.service`);
   await guest.run(sh`mkdir -p ${configDirectory}`);
   // Redis forks to save its data, and needs extra memory only for the pages that change. Without overcommit the kernel
   // would require memory for a full copy. In a container the host's setting applies.
   await guest.write(sysctlFile, "vm.overcommit_memory = 1\n");
   await guest.run(sh`sysctl -q -p ${sysctlFile} || true`);
-  await installUnitGuards(cluster, guest);
+  await configureSystemdUnit(cluster, guest);
   await installDatabasePackages(cluster, member, {
     ...serverPackages(spec.options),
     packages: () => requiredPackages(spec.options),
@@ -84,9 +84,9 @@ export const install: ActionHandler = async (cluster, member) => {
  * - sets the replication limits that depend on the host's memory;
  * - stops the server cleanly.
  */
-export async function installUnitGuards({ spec: { options } }: RedisContext, guest: Guest): Promise<void> {
-  const { server, user } = vendorOf(options);
-  const preStartScript = `mkdir -p /run/datastores; head -n ${headerLineCount} ${configFile} >${runningHeaderFile}; ${writeStartupConfigScript(options)}`;
+export async function configureSystemdUnit({ spec: { options } }: RedisContext, guest: Guest): Promise<void> {
+  const { server, user } = vendorPackagesAndUser(options);
+  const preStartScript = `mkdir -p /run/datastores; head -n ${configHeaderLineCount} ${configFile} >${runningSettingsFile}; ${writeStartupConfigScript(options)}`;
   // During the first AOF rewrite after a full sync, a server refuses to exit and forgets the request. SIGTERM is
   // therefore repeated until it exits (Redis: `server.c`, finishShutdown).
   const terminateLoop = "while kill -TERM ${MAINPID} 2>/dev/null; do sleep 1; done";
@@ -96,7 +96,7 @@ export async function installUnitGuards({ spec: { options } }: RedisContext, gue
     server,
     user,
     configured: configFile,
-    data: `${dataDirectory}/${dataFile(options)}`,
+    data: `${dataDirectory}/${persistenceFileName(options)}`,
     first: `/bin/sh -c "${preStartScript.replaceAll("$", "$$$$")}"`,
     service: [
       `ExecStartPre=-+${crashHookPath}`,
@@ -116,7 +116,7 @@ export async function installUnitGuards({ spec: { options } }: RedisContext, gue
  * runtime settings immediately. The configuration file is written last, so an up-to-date file proves that everything
  * else was applied.
  */
-export const configure: ActionHandler = async (cluster, member, step) =>
+export const configureMember: ActionHandler = async (cluster, member, step) =>
   void (await applyConfiguration(cluster, member, step));
 
 /**
@@ -126,11 +126,11 @@ export const configure: ActionHandler = async (cluster, member, step) =>
 export async function applyConfiguration(cluster: RedisContext, member: Member, step: Step<Action>): Promise<boolean> {
   const { spec, passwords } = cluster;
   const guest = await cluster.guest(member.name);
-  const { server, user } = vendorOf(spec.options);
+  const { server, user } = vendorPackagesAndUser(spec.options);
   const owner = `${user}:${user}`;
   await guest.run(sh`mkdir -p ${configDirectory}; chown ${owner} ${configDirectory}; chmod 700 ${configDirectory}`);
   // Update the unit for the next start, in case an earlier version of this package wrote it.
-  await installUnitGuards(cluster, guest);
+  await configureSystemdUnit(cluster, guest);
   const { authority, isNewCertificate } = await writeCertificates(
     guest,
     member,
@@ -165,7 +165,7 @@ export async function applyConfiguration(cluster: RedisContext, member: Member, 
 async function configureRunningServer(
   cluster: RedisContext,
   guest: Guest,
-  authority: Authority,
+  authority: CertificateAuthority,
   { info }: ServerView,
 ): Promise<void> {
   const { options } = cluster.spec;
@@ -173,9 +173,9 @@ async function configureRunningServer(
   if (warning !== undefined) guest.log(warning);
   // Record the new settings first. A setting may make the server unreachable, and the next observation must then show
   // which settings to revert.
-  const running = await guest.probe(sh`cat ${runningHeaderFile} 2>/dev/null || true`);
-  await guest.write(runningHeaderFile, headerAfterLiveUpdate(options, running));
-  const { replica } = accountsPerAuthority(authority)[0]!;
+  const running = await guest.probe(sh`cat ${runningSettingsFile} 2>/dev/null || true`);
+  await guest.write(runningSettingsFile, configHeaderAfterConfigSet(options, running));
+  const { replica } = adminAndReplicaUsersPerCa(authority)[0]!;
   const commands = [
     ...limitCommands(info, options),
     ...Object.entries(aclUsers(cluster.passwords, authority, options)).map(setUserCommand),
@@ -198,17 +198,17 @@ const certificateFiles = {
 };
 
 /** Returns whether the server's configuration file was written for the currently trusted CAs. */
-async function isConfiguredForAuthorities(guest: Guest, authority: Authority): Promise<boolean> {
+async function isConfiguredForAuthorities(guest: Guest, authority: CertificateAuthority): Promise<boolean> {
   const count = await guest.probe(sh`grep -c ${sha256(trustBundleOf(authority))} ${configFile} 2>/dev/null || true`);
   return count.trim() === "1";
 }
 
 /** Waits until a running server presents its new certificate on both ports. */
-const waitForNewCertificate = (guest: Guest, { address }: Member, authority: Authority): Promise<void> =>
+const waitForNewCertificate = (guest: Guest, { address }: Member, authority: CertificateAuthority): Promise<void> =>
   waitUntilCertificateIsServed(
     guest,
     authority,
-    [port, busPort].map((each) => `-connect ${address}:${each}`),
+    [port, clusterBusPort].map((each) => `-connect ${address}:${each}`),
     { folder: configDirectory },
   );
 
@@ -217,7 +217,7 @@ const waitForNewCertificate = (guest: Guest, { address }: Member, authority: Aut
  * the systemd unit sets the same limits.
  */
 function limitCommands(info: ServerView["info"], options: Options): Command[] {
-  const limits = Object.entries(memoryBasedLimits(info.total_system_memory, options));
+  const limits = Object.entries(replicationLimitsForMemory(info.total_system_memory, options));
   return limits.length === 0 ? [] : [["CONFIG", "SET", ...limits.flat()]];
 }
 
@@ -236,17 +236,20 @@ const setUserCommand = ([name, rules]: [name: string, rules: string]): Command =
  * Updates the passwords and permissions of the clients' ACL user, both in the running server and in the configuration
  * file. Other pending settings are not applied.
  */
-export const secure: ActionHandler = async (cluster, { name }) => {
+export const updateClientAclUser: ActionHandler = async (cluster, { name }) => {
   const { spec, authority, passwords } = cluster;
   const guest = await cluster.guest(name);
-  const { server, user } = vendorOf(spec.options);
+  const { server, user } = vendorPackagesAndUser(spec.options);
   const isRunning = (await queryServerOnceLoaded(cluster, guest)) !== undefined;
-  const text = withClientUser(await guest.probe(sh`cat ${configFile}`), clientUserLine(passwords, spec.options));
+  const text = replaceDefaultUserAclLine(
+    await guest.probe(sh`cat ${configFile}`),
+    defaultUserAclLine(passwords, spec.options),
+  );
   await validateConfiguration(guest, server, user, text);
   if (isRunning)
     await explainUnknownCommand(
       guest,
-      runWriteCommands(guest, authority, [setUserCommand(["default", clientUserRules(passwords, spec.options)])]),
+      runWriteCommands(guest, authority, [setUserCommand(["default", defaultUserAclRules(passwords, spec.options)])]),
     );
   await guest.write(configFile, text, { mode: "600", owner: `${user}:${user}` });
 };
@@ -257,10 +260,10 @@ export const secure: ActionHandler = async (cluster, { name }) => {
  */
 export async function upgradeClientPermissions(cluster: RedisContext, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
-  const [, ...legacyLines] = acceptedClientUserLines(cluster.passwords, cluster.spec.options);
+  const [, ...legacyLines] = upToDateDefaultUserAclLines(cluster.passwords, cluster.spec.options);
   const text = await guest.probe(sh`cat ${configFile}`);
   if (legacyLines.some((line) => text.includes(line)))
-    await secure(cluster, member, { do: "secure", on: [member.name] });
+    await updateClientAclUser(cluster, member, { do: "secure", on: [member.name] });
 }
 
 /** Throws if the server's output says that `clientCommands` names an unknown command or category. */

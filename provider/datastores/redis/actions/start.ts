@@ -1,52 +1,52 @@
 import { dirname } from "node:path/posix";
-import { allowStartScript } from "../../../guest/guard";
+import { allowUnverifiedStartScript } from "../../../guest/guard";
 import type { Guest } from "../../../guest/guest";
 import { sh, enableUnitScript } from "../../../guest/shell";
-import { observeDataVolume, writeMarker, mountPoint, clearStoppedMark } from "../../../guest/volume";
+import { observeDataVolume, writeVolumeMarker, mountPoint, clearMemberStoppedMark } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
 import { memoizePerStep } from "../../../member/stepCoordination";
 import { refuseIfVersionDiffersFromCluster } from "../../../member/versions";
-import { waitForAgreement } from "../cluster/agreement";
-import { shortWaitSeconds, noProgressSeconds, waitUntilResponding } from "../cluster/polling";
+import { waitForClusterAgreement } from "../cluster/agreement";
+import { shortTimeoutSeconds, noProgressTimeoutSeconds, waitUntilResponding } from "../cluster/polling";
 import { isCredentialMismatch, queryServer, type RedisContext } from "../cluster/client";
-import { dataPath, nodesFile, vendorOf } from "../settings/configuration";
+import { dataPath, nodesConfFile, vendorPackagesAndUser } from "../settings/configuration";
 import type { ActionHandler } from "./prepare";
 
 /**
  * Resets a member so that it starts empty, with a new node ID. Its old data directory is renamed, not deleted. This
  * step is used only when the member's keys are already lost, or other members have them.
  */
-export const clean: ActionHandler = async (cluster, member) => {
+export const resetMemberData: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   const backupPath = `${dataPath}.emptied-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
   // Move the data aside before resetting the volume's marker file. Otherwise an interruption could let the server start
   // with its old node ID.
   await guest.run(sh`[ ! -e ${dataPath} ] || mv -T ${dataPath} ${backupPath}
 sync -f ${mountPoint}`);
-  await writeMarker(guest, cluster.spec.owner, member, { hasHadData: false, left: false });
+  await writeVolumeMarker(guest, cluster.spec.owner, member, { hasHadData: false, left: false });
 };
 
 /**
  * Starts a member's server and waits until it responds. A server with data keeps its node ID, and an empty one gets a
  * new ID. When a stopped cluster is started, each replica first waits until the primaries agree on the cluster state.
  */
-export const start: ActionHandler = async (cluster, member, step) => {
+export const startMember: ActionHandler = async (cluster, member, step) => {
   const { owner, options } = cluster.spec;
   const guest = await cluster.guest(member.name);
-  await refuseIfVersionDiffersFromCluster(cluster, member, { name: vendorOf(options).server });
+  await refuseIfVersionDiffersFromCluster(cluster, member, { name: vendorPackagesAndUser(options).server });
   if (step.argument === "replicas")
     await memoizePerStep(step, "wait for the primaries to agree", () =>
-      waitForAgreement(cluster, allMemberNames(cluster), guest),
+      waitForClusterAgreement(cluster, allMemberNames(cluster), guest),
     );
-  await clearStoppedMark(guest, owner, member);
+  await clearMemberStoppedMark(guest, owner, member);
   const [{ hasHadData, left }] = await observeDataVolume(guest, owner, member, ":");
   // The member left the cluster and others have its keys, so it comes back as a new node.
-  if (left) await clean(cluster, member, { do: "clean", on: [member.name] });
+  if (left) await resetMemberData(cluster, member, { do: "clean", on: [member.name] });
   // The server may still run with the credentials of an aborted creation. It never had data, so it can restart without
   // safety checks.
   const hasStaleCredentials = !hasHadData && (await hasUnknownCredentials(cluster, guest));
   await guest.run(startCommands(cluster, hasStaleCredentials ? "restart" : "start"));
-  await waitUntilResponding(cluster, guest, hasHadData ? noProgressSeconds : shortWaitSeconds);
+  await waitUntilResponding(cluster, guest, hasHadData ? noProgressTimeoutSeconds : shortTimeoutSeconds);
 };
 
 /** Returns whether the server runs with credentials that this run does not have. */
@@ -58,10 +58,10 @@ const hasUnknownCredentials = async (cluster: RedisContext, guest: Guest): Promi
  * synchronous.
  */
 function startCommands({ spec }: RedisContext, verb: "start" | "restart"): string {
-  const { server, user } = vendorOf(spec.options);
-  const syncDirectory = dirname(`${dataPath}/${nodesFile}`);
+  const { server, user } = vendorPackagesAndUser(spec.options);
+  const syncDirectory = dirname(`${dataPath}/${nodesConfFile}`);
   return [
-    allowStartScript,
+    allowUnverifiedStartScript,
     sh`[ -d ${dataPath} ] || install -d -o ${user} -g ${user} -m 700 ${dataPath}`,
     sh`[ -d ${syncDirectory} ] || install -d -o ${user} -g ${user} -m 700 ${syncDirectory}`,
     sh`xfs_io -c "chattr +s" ${syncDirectory}`,

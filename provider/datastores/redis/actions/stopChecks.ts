@@ -1,21 +1,21 @@
 import { Refused } from "../../../errors";
 import type { Guest } from "../../../guest/guest";
 import { isUnitDown } from "../../../guest/unit";
-import { isMarkedStopped } from "../../../guest/volume";
+import { isMemberMarkedStopped } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
 import type { Step } from "../../../planning/step";
 import { memberNamesOf } from "../../../planning/spec";
-import { waitForAgreement } from "../cluster/agreement";
+import { waitForClusterAgreement } from "../cluster/agreement";
 import { queryServers, type ServerViews } from "../cluster/polling";
 import { memberAddress, memberNameAt, queryServer, type RedisContext } from "../cluster/client";
 import { findSelfNode, type Node } from "../cluster/nodes";
-import { serverUnitState } from "../observe";
+import { readServerUnitState } from "../observe";
 import type { Action } from "../plan";
 import { shardPeers } from "../shards";
-import { findStraySlots } from "../slots/strayKeys";
+import { findUnownedSlotsWithKeys } from "../slots/strayKeys";
 
 /** A member that is about to stop, and the step that stops it. */
-export interface StopContext {
+export interface MemberStopContext {
   cluster: RedisContext;
   guest: Guest;
   step: Step<Action>;
@@ -30,7 +30,7 @@ const replanRemedy = "run `pulumi up` again to plan from the current state";
  * Even a member that is out of sync blocks the restart, because it could take over with incomplete data. There is one
  * exception: if the primary is being restarted because it was unresponsive, only a connected replica blocks it.
  */
-export async function refuseIfPrimary({ cluster, guest, step }: StopContext): Promise<ServerViews> {
+export async function refuseToRestartPrimary({ cluster, guest, step }: MemberStopContext): Promise<ServerViews> {
   const views = await queryServers(cluster, allMemberNames(cluster));
   const memberView = views.get(guest.name);
   if (!memberView || findSelfNode(memberView.nodes).slots === "") return views;
@@ -59,13 +59,13 @@ export const connectedReplicasOf = (id: string, views: ServerViews): string[] =>
  *
  * If no member has been stopped yet, this function first waits until all members agree on the cluster state.
  */
-export async function refuseIfStoppingWithReplica({ cluster, guest, step }: StopContext): Promise<void> {
+export async function refuseToStopPrimaryWithReplica({ cluster, guest, step }: MemberStopContext): Promise<void> {
   let views = await queryServers(cluster, allMemberNames(cluster));
   const held = await Promise.all(
-    allMemberNames(cluster).map(async (name) => isMarkedStopped(await cluster.guest(name))),
+    allMemberNames(cluster).map(async (name) => isMemberMarkedStopped(await cluster.guest(name))),
   );
   if (views.size > 0 && !held.includes(true))
-    views = await waitForAgreement(cluster, memberNamesOf(cluster.spec), guest, "exactly");
+    views = await waitForClusterAgreement(cluster, memberNamesOf(cluster.spec), guest, "exactly");
   const stopping = [...views].filter(([name]) => step.on.includes(name));
   const replicas = stopping.flatMap(([name, { nodes }]) => {
     const primary = stopping.find(([, { id }]) => id === findSelfNode(nodes).of);
@@ -83,7 +83,7 @@ export async function refuseIfStoppingWithReplica({ cluster, guest, step }: Stop
  * Refuses to remove a member if any other member reports that it owns slots. Also refuses if an interrupted slot
  * migration left the only copy of some keys on this member.
  */
-export async function refuseIfOwnsSlotsOrKeys({ cluster, guest }: StopContext): Promise<ServerViews> {
+export async function refuseIfOwnsSlotsOrKeys({ cluster, guest }: MemberStopContext): Promise<ServerViews> {
   const views = await queryServers(
     cluster,
     allMemberNames(cluster).filter((name) => name !== guest.name),
@@ -99,7 +99,7 @@ export async function refuseIfOwnsSlotsOrKeys({ cluster, guest }: StopContext): 
       );
   }
   if (!memberView) return views;
-  const strays = await findStraySlots(guest, cluster.authority, findSelfNode(memberView.nodes));
+  const strays = await findUnownedSlotsWithKeys(guest, cluster.authority, findSelfNode(memberView.nodes));
   if (strays.length > 0)
     throw new Refused(
       "cannot remove a member that has the only copy of some keys",
@@ -119,15 +119,15 @@ export async function refuseIfOwnsSlotsOrKeys({ cluster, guest }: StopContext): 
  * - The replica does not respond either, and the primary's process is running. One cause may have made both
  *   unresponsive, and the primary still has all its data in memory.
  */
-export async function refuseIfPrimaryIsUnresponsive({ cluster, guest }: StopContext): Promise<void> {
+export async function refuseIfPrimaryIsUnresponsive({ cluster, guest }: MemberStopContext): Promise<void> {
   const { said: view } = await queryServer(guest, cluster.authority);
   const primary = view
     ? primaryNameOf(cluster, view.nodes, findSelfNode(view.nodes))
     : await findPrimaryOfUnresponsive(cluster, guest);
   if (primary === undefined || (await queryServers(cluster, [primary])).has(primary)) return;
   const primaryGuest = await cluster.guest(primary).catch(() => undefined);
-  if (primaryGuest && (await isMarkedStopped(primaryGuest).catch(() => false))) return;
-  if (primaryGuest && !view && (await serverUnitState(primaryGuest, cluster).catch(() => "unknown")) === "active")
+  if (primaryGuest && (await isMemberMarkedStopped(primaryGuest).catch(() => false))) return;
+  if (primaryGuest && !view && (await readServerUnitState(primaryGuest, cluster).catch(() => "unknown")) === "active")
     return;
   throw new Refused(
     "cannot stop a replica while its primary is not responding",
@@ -145,7 +145,7 @@ const primaryNameOf = (cluster: RedisContext, nodes: Node[], { of }: Node): stri
  * member gives the answer. Returns undefined if the member's server is not running.
  */
 async function findPrimaryOfUnresponsive(cluster: RedisContext, guest: Guest): Promise<string | undefined> {
-  if (isUnitDown(await serverUnitState(guest, cluster))) return undefined;
+  if (isUnitDown(await readServerUnitState(guest, cluster))) return undefined;
   for (const { nodes } of (await queryServers(cluster, allMemberNames(cluster))).values()) {
     const node = nodes.find(({ address }) => address === memberAddress(cluster, guest.name));
     if (node) return primaryNameOf(cluster, nodes, node);

@@ -1,9 +1,9 @@
 import type { Guest } from "../../../guest/guest";
 import { sh, enableUnitScript } from "../../../guest/shell";
-import { writeMarker } from "../../../guest/volume";
+import { writeVolumeMarker } from "../../../guest/volume";
 import { memoizePerStep } from "../../../member/stepCoordination";
 import type { RedisContext } from "../cluster/client";
-import { dataFile, dataPath, vendorOf } from "../settings/configuration";
+import { persistenceFileName, dataPath, vendorPackagesAndUser } from "../settings/configuration";
 import { upgradeClientPermissions, type ActionHandler } from "./prepare";
 import { takeSnapshot, waitUntilPersisted } from "../persistence/saving";
 import { cleanUpClusterState } from "./cleanup";
@@ -13,15 +13,15 @@ import { cleanUpClusterState } from "./cleanup";
  * are on disk. Then records on the volume that it has held data, so that the server refuses to start if those data
  * later disappear.
  */
-export const verify: ActionHandler = async (cluster, member, step) => {
+export const verifyMemberHealth: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const { options, owner } = cluster.spec;
   await memoizePerStep(step, "clean up the cluster state", () => cleanUpClusterState(cluster, guest));
   await upgradeClientPermissions(cluster, member);
-  await guest.run(enableUnitScript(vendorOf(options).server));
+  await guest.run(enableUnitScript(vendorPackagesAndUser(options).server));
   if (options.persistence === "snapshots") await makeFirstSnapshot(cluster, guest);
   else await waitUntilPersisted(cluster, [member.name], guest);
-  await writeMarker(guest, owner, member, { hasHadData: true, left: false });
+  await writeVolumeMarker(guest, owner, member, { hasHadData: true, left: false });
 };
 
 /**
@@ -29,6 +29,6 @@ export const verify: ActionHandler = async (cluster, member, step) => {
  * data, and the server would refuse to start.
  */
 async function makeFirstSnapshot(cluster: RedisContext, guest: Guest): Promise<void> {
-  const file = `${dataPath}/${dataFile(cluster.spec.options)}`;
+  const file = `${dataPath}/${persistenceFileName(cluster.spec.options)}`;
   if ((await guest.probe(sh`[ ! -e ${file} ] || echo yes`)) === "") await takeSnapshot(cluster, guest);
 }

@@ -1,8 +1,14 @@
-import { eventually } from "../../../eventually";
+import { waitUntil } from "../../../waiting";
 import type { Guest } from "../../../guest/guest";
-import { shortWaitSeconds, queryServers, type ServerViews } from "./polling";
+import { shortTimeoutSeconds, queryServers, type ServerViews } from "./polling";
 import type { RedisContext, ServerView } from "./client";
-import { hasFailed, isEstablished, openSlots, findSelfNode, slotOwnershipSignature } from "./nodes";
+import {
+  isNodeFailed,
+  isPastHandshakeWithAddress,
+  migratingSlotsOf,
+  findSelfNode,
+  slotOwnershipSignature,
+} from "./nodes";
 import { unionSlots, slotCount } from "../slots/slots";
 
 /**
@@ -18,7 +24,7 @@ type Presence = "in" | "exactly" | "any";
  * Waits until the given members report a healthy cluster and agree on who owns each slot. The agreement must hold for
  * several polls in a row. Returns each member's last replies.
  */
-export async function waitForAgreement(
+export async function waitForClusterAgreement(
   cluster: RedisContext,
   members: string[],
   logGuest: Guest,
@@ -26,9 +32,9 @@ export async function waitForAgreement(
 ): Promise<ServerViews> {
   const exactly = presence === "exactly";
   let views: ServerViews = new Map();
-  await eventually(
+  await waitUntil(
     `${exactly ? "the members" : members.join(", ")} to agree on the cluster state`,
-    { seconds: shortWaitSeconds, steady: exactly ? 3 : 2, log: logGuest.log },
+    { seconds: shortTimeoutSeconds, steady: exactly ? 3 : 2, log: logGuest.log },
     async () => {
       views = await queryServers(cluster, members);
       const absent = members.filter((name) => (views.get(name)?.nodes.length ?? 0) < 2);
@@ -49,7 +55,7 @@ function describeDisagreement(views: ServerViews, exactly: boolean): string | un
     const why = problem ?? (exactly ? describeLeftovers(name, view, ids) : undefined);
     if (why !== undefined) return why;
   }
-  const open = unionSlots(...inCluster.map(([, { nodes }]) => openSlots(nodes)));
+  const open = unionSlots(...inCluster.map(([, { nodes }]) => migratingSlotsOf(nodes)));
   const signatures = new Set(inCluster.map(([, { nodes }]) => slotOwnershipSignature(nodes, open)));
   return signatures.size === 1 ? undefined : `the members have ${signatures.size} different views of slot ownership`;
 }
@@ -68,7 +74,7 @@ function describeSlotProblem(name: string, { nodes, cluster }: ServerView, exact
 
 /** Returns a message if this member does not see every node in `ids` as healthy. The message gives their number. */
 function describeUnknownMembers(name: string, { nodes }: ServerView, ids: string[]): string | undefined {
-  const known = nodes.filter((node) => isEstablished(node) && !hasFailed(node)).map(({ id }) => id);
+  const known = nodes.filter((node) => isPastHandshakeWithAddress(node) && !isNodeFailed(node)).map(({ id }) => id);
   const unknown = ids.filter((id) => !known.includes(id));
   return unknown.length > 0 ? `${name} does not see ${unknown.length} of the other members as healthy` : undefined;
 }

@@ -2,10 +2,10 @@ import { dirname } from "node:path";
 import { CommandFailed, errorMessage } from "../../../errors";
 import type { Guest } from "../../../guest/guest";
 import { parseKeyValues, sh } from "../../../guest/shell";
-import type { Authority } from "../../../document/inputs";
-import { renderTemplate, requirePlainWord } from "../../../member/template";
+import type { CertificateAuthority } from "../../../document/inputs";
+import { renderTemplate, requireSafeConfigValue } from "../../../member/template";
 import type { RunContext } from "../../../member/runContext";
-import { accountsPerAuthority, port } from "../settings/configuration";
+import { adminAndReplicaUsersPerCa, port } from "../settings/configuration";
 import { parseClusterNodes, type Node } from "./nodes";
 import type { Options } from "../options";
 
@@ -18,20 +18,25 @@ export type Command = (string | number)[];
  * client sends many commands from one process. It reads secrets from standard input, so that they never appear in its
  * arguments.
  */
-export const clientScript = (): string => renderTemplate(dirname(__dirname), "redis.py", requirePlainWord, {});
+export const renderPythonClient = (): string =>
+  renderTemplate(dirname(__dirname), "redis.py", requireSafeConfigValue, {});
 
 /**
  * Returns the administrator's user name and password for each certificate authority (CA). The password is derived from
  * the CA's key. During a CA rotation a server may not have the newest password yet, so the client tries them all.
  */
-export const adminCredentials = (authority: Authority): [name: string, password: string][] =>
-  accountsPerAuthority(authority).map(({ administrator: { name, password } }) => [name, password]);
+export const adminCredentials = (authority: CertificateAuthority): [name: string, password: string][] =>
+  adminAndReplicaUsersPerCa(authority).map(({ administrator: { name, password } }) => [name, password]);
 
 /** Runs read-only commands on a member's server as the administrator. Throws if it cannot connect or log in. */
-export const runReadCommands = async (guest: Guest, authority: Authority, commands: Command[]): Promise<Reply[]> =>
+export const runReadCommands = async (
+  guest: Guest,
+  authority: CertificateAuthority,
+  commands: Command[],
+): Promise<Reply[]> =>
   JSON.parse(
     await guest.probe(
-      sh`python3 -c ${clientScript()}`,
+      sh`python3 -c ${renderPythonClient()}`,
       JSON.stringify({ host: "127.0.0.1", logins: adminCredentials(authority), commands }),
     ),
   ) as Reply[];
@@ -40,10 +45,14 @@ export const runReadCommands = async (guest: Guest, authority: Authority, comman
  * Runs commands that change a member's Redis server, and throws Redis's error if one fails. The host runs them only
  * while this run holds the lease that locks out concurrent runs.
  */
-export async function runWriteCommands(guest: Guest, authority: Authority, commands: Command[]): Promise<Reply[]> {
+export async function runWriteCommands(
+  guest: Guest,
+  authority: CertificateAuthority,
+  commands: Command[],
+): Promise<Reply[]> {
   const replies = JSON.parse(
     await guest.run(
-      sh`python3 -c ${clientScript()}`,
+      sh`python3 -c ${renderPythonClient()}`,
       JSON.stringify({ host: "127.0.0.1", logins: adminCredentials(authority), commands }),
     ),
   ) as Reply[];
@@ -98,7 +107,7 @@ const viewCommands: Command[] = [
  */
 export async function queryServer(
   guest: Guest,
-  authority: Authority,
+  authority: CertificateAuthority,
 ): Promise<{ said?: ServerView; info?: ServerView["info"]; why: string }> {
   let replies: Reply[];
   try {

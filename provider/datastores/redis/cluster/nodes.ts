@@ -50,25 +50,28 @@ export const parseClusterNodes = (text: string): Node[] =>
       };
     });
 
-export const isSelf = ({ flags }: Node): boolean => flags.includes("myself");
+export const hasMyselfFlag = ({ flags }: Node): boolean => flags.includes("myself");
 /** Returns the `CLUSTER NODES` entry with the `myself` flag, which describes the queried server. */
-export const findSelfNode = (nodes: Node[]): Node => nodes.find(isSelf)!;
+export const findSelfNode = (nodes: Node[]): Node => nodes.find(hasMyselfFlag)!;
 /** Returns whether the node is still in handshake, during which its ID is temporary. */
 export const isInHandshake = ({ flags }: Node): boolean => flags.includes("handshake");
 /** Returns whether the node has completed its handshake and has a known address. */
-export const isEstablished = (node: Node): boolean => !isInHandshake(node) && !node.flags.includes("noaddr");
+export const isPastHandshakeWithAddress = (node: Node): boolean =>
+  !isInHandshake(node) && !node.flags.includes("noaddr");
 /** Returns whether a majority of primaries consider the node failed, or its address is unknown. */
-export const hasFailed = ({ flags }: Node): boolean => flags.includes("fail") || flags.includes("noaddr");
+export const isNodeFailed = ({ flags }: Node): boolean => flags.includes("fail") || flags.includes("noaddr");
 /**
  * Returns whether the node is neither connected nor declared failed yet. This happens just after its server has
  * stopped, and during its handshake.
  */
-export const isHealthUndecided = (node: Node): boolean =>
-  !hasFailed(node) && (node.flags.includes("fail?") || isInHandshake(node) || !(node.connected || isSelf(node)));
+export const isNodeHealthUndecided = (node: Node): boolean =>
+  !isNodeFailed(node) &&
+  (node.flags.includes("fail?") || isInHandshake(node) || !(node.connected || hasMyselfFlag(node)));
 /** Returns the failed primaries that still own slots and have a live replica that may take over. */
 export const primariesAwaitingFailover = (nodes: Node[]): Node[] =>
   nodes.filter(
-    (node) => hasFailed(node) && node.slots !== "" && nodes.some((other) => other.of === node.id && !hasFailed(other)),
+    (node) =>
+      isNodeFailed(node) && node.slots !== "" && nodes.some((other) => other.of === node.id && !isNodeFailed(other)),
   );
 
 /**
@@ -87,13 +90,13 @@ export const slotOwnershipSignature = (nodes: Node[], excluded: Slots = []): str
     .join(" ");
 
 /** Returns the slots that the server reports as migrating to or from itself. */
-export const openSlots = (nodes: Node[]): Slots =>
-  unionSlots(...nodes.filter(isSelf).flatMap(({ open }) => open.map(({ slot }): Slots => [[slot, slot]])));
+export const migratingSlotsOf = (nodes: Node[]): Slots =>
+  unionSlots(...nodes.filter(hasMyselfFlag).flatMap(({ open }) => open.map(({ slot }): Slots => [[slot, slot]])));
 
 /**
  * Returns the migrating slots for which the server knows no owner. It answers CLUSTERDOWN to requests for their keys.
  */
-export const unownedOpenSlots = (nodes: Node[]): Slots => {
+export const migratingSlotsWithoutOwner = (nodes: Node[]): Slots => {
   const owned = unionSlots(...nodes.map(({ slots }) => parseSlots(slots)));
-  return subtractSlots(openSlots(nodes), owned);
+  return subtractSlots(migratingSlotsOf(nodes), owned);
 };

@@ -1,18 +1,18 @@
-import { eventually, type Progress } from "../../../eventually";
+import { waitUntil, type ProgressCounters } from "../../../waiting";
 import type { Guest } from "../../../guest/guest";
 import { parseKeyValues, sh } from "../../../guest/shell";
 import { measureVolumeIo } from "../../../guest/traffic";
 import { isLoadingError, queryServer, type RedisContext, type ServerView } from "./client";
-import { vendorOf } from "../settings/configuration";
-import { serverUnitState } from "../observe";
+import { vendorPackagesAndUser } from "../settings/configuration";
+import { readServerUnitState } from "../observe";
 
 /** The timeout, in seconds, of waits that involve no data transfer. */
-export const shortWaitSeconds = 120;
+export const shortTimeoutSeconds = 120;
 /**
  * The seconds without progress after which a wait for data to load, sync or save times out. The timeout is long,
  * because a replica shows no progress while its primary writes the RDB file for a full sync.
  */
-export const noProgressSeconds = 1800;
+export const noProgressTimeoutSeconds = 1800;
 
 /** What each responding server reports about itself and its cluster, by member name. */
 export type ServerViews = Map<string, ServerView>;
@@ -29,14 +29,14 @@ async function queryMember(cluster: RedisContext, name: string): Promise<ServerV
 }
 
 /** Returns one member's replies from the result of `queryServers`. Throws if that member did not respond. */
-export function requireView(views: ServerViews, name: string): ServerView {
+export function requireMemberView(views: ServerViews, name: string): ServerView {
   const view = views.get(name);
   if (view) return view;
   throw new Error(`the server on ${name} does not respond. Run \`pulumi up\` again to plan from the current state`);
 }
 
 /** Returns a function that measures a member's progress in loading, receiving or saving data. */
-export const createProgressMeter = (cluster: RedisContext, name: string) => async (): Promise<Progress> => {
+export const createProgressMeter = (cluster: RedisContext, name: string) => async (): Promise<ProgressCounters> => {
   const guest = await cluster.guest(name);
   const [{ info = {} }, volume] = await Promise.all([queryServer(guest, cluster.authority), measureVolumeIo(guest)]);
   const mebibytesOf = (bytes = "0") => Math.floor(Number(bytes) / 2 ** 20);
@@ -46,7 +46,7 @@ export const createProgressMeter = (cluster: RedisContext, name: string) => asyn
 };
 
 /** A condition that each of several members must reach. */
-export interface WaitGoal {
+export interface MemberWaitCondition {
   /** The text that describes the wait, in progress messages and in the timeout error. */
   words: string;
   /** Returns true if the member has reached the goal, or else the reason why it has not. */
@@ -59,11 +59,11 @@ export interface WaitGoal {
  * The wait times out when the members that still fail the check stop making progress. The other members are not
  * measured, because client writes on them would look like progress forever.
  */
-export async function waitForMembers(
+export async function waitUntilMembersPassCheck(
   cluster: RedisContext,
   members: string[],
   logGuest: Guest,
-  { words, check }: WaitGoal,
+  { words, check }: MemberWaitCondition,
 ): Promise<void> {
   let lagging: { name: string; saw: string }[] = [];
   const progress = async () => {
@@ -76,7 +76,7 @@ export async function waitForMembers(
     );
     return Object.fromEntries(measured.flat());
   };
-  await eventually(words, { seconds: noProgressSeconds, steady: 2, log: logGuest.log, progress }, async () => {
+  await waitUntil(words, { seconds: noProgressTimeoutSeconds, steady: 2, log: logGuest.log, progress }, async () => {
     const views = [...(await queryServers(cluster, members))];
     const checked = await Promise.all(views.map(async ([name, view]) => ({ name, saw: await check(name, view) })));
     lagging = checked.flatMap(({ name, saw }) => (saw === true ? [] : [{ name, saw }]));
@@ -86,11 +86,13 @@ export async function waitForMembers(
 
 /** Waits until a server has loaded its data and responds. */
 export async function waitUntilResponding(cluster: RedisContext, guest: Guest, seconds: number): Promise<void> {
-  await eventually(
+  await waitUntil(
     `the server on ${guest.name} to respond`,
     { seconds, log: guest.log, progress: createProgressMeter(cluster, guest.name) },
     () =>
-      checkServerView(cluster, guest, ({ info }) => (info.loading === "1" ? "the server is loading its data" : true)),
+      queryServerAndCheck(cluster, guest, ({ info }) =>
+        info.loading === "1" ? "the server is loading its data" : true,
+      ),
   );
 }
 
@@ -100,14 +102,14 @@ export async function waitUntilResponding(cluster: RedisContext, guest: Guest, s
  */
 export async function queryServerOnceLoaded(cluster: RedisContext, guest: Guest): Promise<ServerView | undefined> {
   let lastView: ServerView | undefined;
-  await eventually(
+  await waitUntil(
     `the server on ${guest.name} to load its data`,
-    { seconds: noProgressSeconds, log: guest.log, progress: createProgressMeter(cluster, guest.name) },
+    { seconds: noProgressTimeoutSeconds, log: guest.log, progress: createProgressMeter(cluster, guest.name) },
     async () => {
       const { said: view, why } = await queryServer(guest, cluster.authority);
       lastView = view;
       if (view) return true;
-      const isStarting = isLoadingError(why) || (await serverUnitState(guest, cluster)) === "activating";
+      const isStarting = isLoadingError(why) || (await readServerUnitState(guest, cluster)) === "activating";
       return !isStarting || why;
     },
   );
@@ -118,7 +120,7 @@ export async function queryServerOnceLoaded(cluster: RedisContext, guest: Guest)
  * Queries a server once during a wait. Returns the result of `check`, or the reason why the server did not respond.
  * Throws if the server failed to start, because waiting would not help.
  */
-export async function checkServerView(
+export async function queryServerAndCheck(
   cluster: RedisContext,
   guest: Guest,
   check: (view: ServerView) => true | string | Promise<true | string>,
@@ -129,7 +131,7 @@ export async function checkServerView(
 }
 
 async function throwIfStartFailed(cluster: RedisContext, guest: Guest): Promise<void> {
-  const { server } = vendorOf(cluster.spec.options);
+  const { server } = vendorPackagesAndUser(cluster.spec.options);
   const { ActiveState, Result, Job } = parseKeyValues(
     await guest.probe(sh`systemctl show -p ActiveState -p Result -p Job ${server}`),
   );

@@ -2,11 +2,11 @@ import { parseMajorVersion, readInstalledVersion } from "../../../guest/packages
 import { isUnitDown } from "../../../guest/unit";
 import { allMemberNames } from "../../../member/runContext";
 import { isOlderVersion } from "../../../planning/versions";
-import { requireView, queryServers } from "../cluster/polling";
+import { requireMemberView, queryServers } from "../cluster/polling";
 import { runWriteCommands, type RedisContext } from "../cluster/client";
-import { vendorOf } from "../settings/configuration";
+import { vendorPackagesAndUser } from "../settings/configuration";
 import { waitUntilReplicaOf, waitUntilSynced } from "./replication";
-import { serverUnitState } from "../observe";
+import { readServerUnitState } from "../observe";
 import type { ActionHandler } from "../actions/prepare";
 import { shardPeers } from "../shards";
 import { failOverSafely } from "./stopAndPromote";
@@ -14,14 +14,14 @@ import { failOverSafely } from "./stopAndPromote";
 /**
  * Promotes a synced replica to primary. No write is lost, because the old primary pauses writes during the switchover.
  */
-export const promote: ActionHandler = async (cluster, member) => {
+export const promoteReplica: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   const peers = shardPeers(allMemberNames(cluster), member.name);
   const older = await findOlderMembers(cluster, member.name, peers);
   await failOverSafely(cluster, guest, async () => {
     for (const name of older) if (await isRunning(cluster, name)) await disableFailover(cluster, name);
   });
-  const { id } = requireView(await queryServers(cluster, [member.name]), member.name);
+  const { id } = requireMemberView(await queryServers(cluster, [member.name]), member.name);
   for (const name of peers) {
     if (!(await isRunning(cluster, name))) continue;
     const wait = older.includes(name) ? waitUntilReplicaOf : waitUntilSynced;
@@ -30,11 +30,11 @@ export const promote: ActionHandler = async (cluster, member) => {
 };
 
 const isRunning = async (cluster: RedisContext, name: string): Promise<boolean> =>
-  !isUnitDown(await serverUnitState(await cluster.guest(name), cluster));
+  !isUnitDown(await readServerUnitState(await cluster.guest(name), cluster));
 
 /** Returns the members in `peers` that have an older major version installed than `member` has. */
 async function findOlderMembers(cluster: RedisContext, member: string, peers: string[]): Promise<string[]> {
-  const { server } = vendorOf(cluster.spec.options);
+  const { server } = vendorPackagesAndUser(cluster.spec.options);
   const installedVersionOf = async (name: string) =>
     parseMajorVersion(await readInstalledVersion(await cluster.guest(name), server));
   const memberVersion = await installedVersionOf(member);

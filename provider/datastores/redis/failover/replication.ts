@@ -1,6 +1,11 @@
-import { eventually } from "../../../eventually";
+import { waitUntil } from "../../../waiting";
 import type { Guest } from "../../../guest/guest";
-import { checkServerView, noProgressSeconds, createProgressMeter, waitForMembers } from "../cluster/polling";
+import {
+  queryServerAndCheck,
+  noProgressTimeoutSeconds,
+  createProgressMeter,
+  waitUntilMembersPassCheck,
+} from "../cluster/polling";
 import { memberNameAt, queryServer, type RedisContext, type ServerView } from "../cluster/client";
 import { createFailedSyncCounter, describeSyncProgress } from "../persistence/disk";
 import { findSelfNode, type Node } from "../cluster/nodes";
@@ -12,11 +17,11 @@ const maxFailedSyncs = 3;
 
 /** Waits until a member is a replica of the node with ID `primary`. Does not wait for the data to sync. */
 export const waitUntilReplicaOf = (cluster: RedisContext, guest: Guest, primary: string): Promise<void> =>
-  eventually(
+  waitUntil(
     `${guest.name} to become a replica of its shard's primary`,
     { seconds: failoverSeconds, log: guest.log },
     () =>
-      checkServerView(cluster, guest, ({ nodes }) => {
+      queryServerAndCheck(cluster, guest, ({ nodes }) => {
         const { of } = findSelfNode(nodes);
         return of === primary || `its primary is ${of ?? "not set"}`;
       }),
@@ -28,12 +33,17 @@ export const waitUntilReplicaOf = (cluster: RedisContext, guest: Guest, primary:
  */
 export async function waitUntilSynced(cluster: RedisContext, guest: Guest, primary: string): Promise<void> {
   await waitUntilReplicaOf(cluster, guest, primary);
-  const checkSync = createSyncCheck(cluster, guest.name);
-  await eventually(
+  const checkSync = createReplicaSyncCheck(cluster, guest.name);
+  await waitUntil(
     `${guest.name} to sync with its primary`,
-    { seconds: noProgressSeconds, steady: 2, log: guest.log, progress: createProgressMeter(cluster, guest.name) },
+    {
+      seconds: noProgressTimeoutSeconds,
+      steady: 2,
+      log: guest.log,
+      progress: createProgressMeter(cluster, guest.name),
+    },
     () =>
-      checkServerView(cluster, guest, (view) => {
+      queryServerAndCheck(cluster, guest, (view) => {
         const { of } = findSelfNode(view.nodes);
         if (of === primary) return checkSync(view);
         throw new Error(
@@ -47,14 +57,14 @@ export async function waitUntilSynced(cluster: RedisContext, guest: Guest, prima
  * Waits until the replicas of a restarted primary are in sync again. `id` is the primary's node ID. Replicas that now
  * have a different primary are skipped.
  */
-export async function waitForReplicas(
+export async function waitForReplicasToResync(
   cluster: RedisContext,
   guest: Guest,
   id: string,
   replicas: string[],
 ): Promise<void> {
-  const syncChecks = new Map(replicas.map((name) => [name, createSyncCheck(cluster, name)]));
-  await waitForMembers(cluster, replicas, guest, {
+  const syncChecks = new Map(replicas.map((name) => [name, createReplicaSyncCheck(cluster, name)]));
+  await waitUntilMembersPassCheck(cluster, replicas, guest, {
     words: `${replicas.join(", ")} to sync with ${guest.name} again`,
     check: (name, view) => findSelfNode(view.nodes).of !== id || syncChecks.get(name)!(view),
   });
@@ -67,7 +77,10 @@ export async function waitForReplicas(
  * The link status alone is not enough: a replica that was disconnected while loading briefly shows its link as up. The
  * replica must also reach the offset that its primary had when the link came up.
  */
-export function createSyncCheck(cluster: RedisContext, name: string): (view: ServerView) => Promise<true | string> {
+export function createReplicaSyncCheck(
+  cluster: RedisContext,
+  name: string,
+): (view: ServerView) => Promise<true | string> {
   const countFailedSyncs = createFailedSyncCounter();
   let targetOffset: number | undefined;
   return async ({ info, nodes }) => {

@@ -1,25 +1,30 @@
 import { CommandFailed, TimedOut } from "../../../errors";
-import { eventually } from "../../../eventually";
+import { waitUntil } from "../../../waiting";
 import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
 import { measureVolumeIo } from "../../../guest/traffic";
 import { allMemberNames } from "../../../member/runContext";
 import { memoizePerStep } from "../../../member/stepCoordination";
 import { memberNamesOf } from "../../../planning/spec";
-import { checkServerView, noProgressSeconds, createProgressMeter, type ServerViews } from "../cluster/polling";
+import {
+  queryServerAndCheck,
+  noProgressTimeoutSeconds,
+  createProgressMeter,
+  type ServerViews,
+} from "../cluster/polling";
 import { runWriteCommands, queryServer, type RedisContext, type ServerView } from "../cluster/client";
-import { vendorOf } from "../settings/configuration";
-import { createSyncCheck } from "./replication";
-import { waitForEarlierMove } from "../slots/move";
+import { vendorPackagesAndUser } from "../settings/configuration";
+import { createReplicaSyncCheck } from "./replication";
+import { waitForRunningSlotMove } from "../slots/move";
 import { findSelfNode } from "../cluster/nodes";
 import {
-  refuseIfStoppingWithReplica,
+  refuseToStopPrimaryWithReplica,
   refuseIfPrimaryIsUnresponsive,
   refuseIfOwnsSlotsOrKeys,
-  refuseIfPrimary,
-  type StopContext,
+  refuseToRestartPrimary,
+  type MemberStopContext,
 } from "../actions/stopChecks";
-import { takeSnapshot, saveToDisk, waitUntilPersisted, createPersistenceCheck } from "../persistence/saving";
+import { takeSnapshot, saveToDisk, waitUntilPersisted, createDataSavedCheck } from "../persistence/saving";
 import { shardOf } from "../status";
 
 /** The maximum number of `CLUSTER FAILOVER` attempts. */
@@ -38,11 +43,11 @@ type StopReason = "restart" | "hold" | "leave" | "copy";
 /** The checks and waits that must pass before a member stops. Each `StopReason` has its own set. */
 interface StopConditions {
   /** Runs once for all members that stop in parallel, before any of them is changed. */
-  together: (stop: StopContext) => Promise<void>;
+  together: (stop: MemberStopContext) => Promise<void>;
   /** Waits until the data that the member holds in memory are on disk, on this member or on others. */
-  save: (stop: StopContext) => Promise<void>;
+  save: (stop: MemberStopContext) => Promise<void>;
   /** Refuses if clients still depend on this member. Returns the servers' replies, if the check queried any. */
-  refuseIfNeeded: (stop: StopContext) => Promise<ServerViews>;
+  refuseIfNeeded: (stop: MemberStopContext) => Promise<ServerViews>;
   /** What the server does if it cannot save its data at shutdown. */
   unsaved: "keep running" | "stop anyway";
 }
@@ -51,11 +56,16 @@ const noop = async (): Promise<void> => undefined;
 const noViews = async (): Promise<ServerViews> => new Map();
 
 const conditions: Record<StopReason, StopConditions> = {
-  restart: { together: noop, save: waitForShardToSave, refuseIfNeeded: refuseIfPrimary, unsaved: "keep running" },
+  restart: {
+    together: noop,
+    save: waitForShardToSave,
+    refuseIfNeeded: refuseToRestartPrimary,
+    unsaved: "keep running",
+  },
   // The whole cluster is stopping, so clients need none of its members. `together` ensures that replicas stop before
   // their primary.
   hold: {
-    together: refuseIfStoppingWithReplica,
+    together: refuseToStopPrimaryWithReplica,
     save: waitForShardToSave,
     refuseIfNeeded: noViews,
     unsaved: "keep running",
@@ -64,7 +74,7 @@ const conditions: Record<StopReason, StopConditions> = {
   // removed own no slots either. A slot migration from an earlier run could still send this member keys, so that
   // migration must end first.
   leave: {
-    together: ({ cluster }) => waitForEarlierMove(cluster),
+    together: ({ cluster }) => waitForRunningSlotMove(cluster),
     save: ({ cluster, guest }) => saveToDisk(cluster, memberNamesOf(cluster.spec), guest),
     refuseIfNeeded: refuseIfOwnsSlotsOrKeys,
     unsaved: "stop anyway",
@@ -90,8 +100,8 @@ const conditions: Record<StopReason, StopConditions> = {
  *
  * Items 1 to 3 depend on the reason for the stop: see `conditions`. `prepare` is called between 1 and 2.
  */
-export async function stopSafely(
-  stop: StopContext,
+export async function stopServerSafely(
+  stop: MemberStopContext,
   reason: StopReason,
   { prepare = noop, mark = noop }: { prepare?: () => Promise<void>; mark?: () => Promise<void> } = {},
 ): Promise<ServerViews> {
@@ -115,7 +125,7 @@ export async function stopSafely(
  *
  * In the `snapshots` persistence mode there is no wait, because the server writes a snapshot as it stops.
  */
-async function waitForShardToSave({ cluster, guest }: StopContext): Promise<void> {
+async function waitForShardToSave({ cluster, guest }: MemberStopContext): Promise<void> {
   if (cluster.spec.options.persistence === "snapshots") return;
   const members = allMemberNames(cluster).filter((name) => shardOf(name) === shardOf(guest.name));
   await waitUntilPersisted(cluster, members, guest);
@@ -125,9 +135,9 @@ async function waitForShardToSave({ cluster, guest }: StopContext): Promise<void
  * Saves a server's data and stops it with the SHUTDOWN command. With SHUTDOWN, a server that cannot save reports the
  * error and keeps running. If systemd alone stopped it, the server would report nothing and be killed.
  */
-async function shutDown({ cluster, guest }: StopContext, unsaved: StopConditions["unsaved"]): Promise<void> {
+async function shutDown({ cluster, guest }: MemberStopContext, unsaved: StopConditions["unsaved"]): Promise<void> {
   const { authority, spec } = cluster;
-  const { server } = vendorOf(spec.options);
+  const { server } = vendorPackagesAndUser(spec.options);
   // In `snapshots` mode, ask for SAVE. A server without a `save` setting writes no snapshot by default.
   const modifiers = [spec.options.persistence === "snapshots" ? "SAVE" : "", unsaved === "stop anyway" ? "FORCE" : ""];
   if ((await queryServer(guest, authority)).said)
@@ -142,9 +152,9 @@ async function shutDown({ cluster, guest }: StopContext, unsaved: StopConditions
 
 /** Waits until a server that received SHUTDOWN has saved its data and exited. If it responds again, the save failed. */
 const waitUntilSaved = ({ authority }: RedisContext, guest: Guest, server: string): Promise<void> =>
-  eventually(
+  waitUntil(
     `${guest.name} to save its data`,
-    { seconds: noProgressSeconds, log: guest.log, progress: () => measureVolumeIo(guest) },
+    { seconds: noProgressTimeoutSeconds, log: guest.log, progress: () => measureVolumeIo(guest) },
     async () => {
       if ((await guest.probe(sh`systemctl is-active ${server} || true`)).trim() !== "active") return true;
       const { said: view, why } = await queryServer(guest, authority);
@@ -173,13 +183,18 @@ export async function failOverSafely(cluster: RedisContext, guest: Guest, prepar
 
 /** Waits until a replica is in sync with its current primary and has saved its data to disk. */
 async function waitUntilPromotable(cluster: RedisContext, guest: Guest): Promise<void> {
-  const checkSync = createSyncCheck(cluster, guest.name);
+  const checkSync = createReplicaSyncCheck(cluster, guest.name);
   const waitForSync = (descriptionSuffix: string, checkDisk: (view: ServerView) => true | Promise<true | string>) =>
-    eventually(
+    waitUntil(
       `${guest.name} to sync with its primary${descriptionSuffix}`,
-      { seconds: noProgressSeconds, steady: 2, log: guest.log, progress: createProgressMeter(cluster, guest.name) },
+      {
+        seconds: noProgressTimeoutSeconds,
+        steady: 2,
+        log: guest.log,
+        progress: createProgressMeter(cluster, guest.name),
+      },
       () =>
-        checkServerView(cluster, guest, async (view) => {
+        queryServerAndCheck(cluster, guest, async (view) => {
           const isPrimary = findSelfNode(view.nodes).of === undefined;
           const link = isPrimary || (await checkSync(view));
           return link === true ? checkDisk(view) : link;
@@ -190,7 +205,7 @@ async function waitUntilPromotable(cluster: RedisContext, guest: Guest): Promise
     await waitForSync("", () => true);
     await takeSnapshot(cluster, guest);
   }
-  await waitForSync(" and save the data to disk", createPersistenceCheck(cluster, guest.name));
+  await waitForSync(" and save the data to disk", createDataSavedCheck(cluster, guest.name));
 }
 
 /**
@@ -201,10 +216,10 @@ async function failOver(cluster: RedisContext, guest: Guest): Promise<void> {
   for (let attempt = 1; !(await isPrimary(cluster, guest)); attempt++) {
     if (attempt > maxFailoverAttempts)
       throw new Error(
-        `cannot promote ${guest.name}: ${maxFailoverAttempts} failover attempts timed out. Check \`sudo journalctl -u ${vendorOf(cluster.spec.options).server}\` on that member`,
+        `cannot promote ${guest.name}: ${maxFailoverAttempts} failover attempts timed out. Check \`sudo journalctl -u ${vendorPackagesAndUser(cluster.spec.options).server}\` on that member`,
       );
     await runWriteCommands(guest, cluster.authority, [["CLUSTER", "FAILOVER"]]);
-    await eventually(`${guest.name} to become the primary`, { seconds: 10, every: 100 }, async () =>
+    await waitUntil(`${guest.name} to become the primary`, { seconds: 10, every: 100 }, async () =>
       (await isPrimary(cluster, guest)) ? true : "it is still a replica",
     ).catch((error) => {
       if (!(error instanceof TimedOut)) throw error;

@@ -1,5 +1,5 @@
-import { dataPath, configDirectory, nodesFile, configFile } from "../settings/configuration";
-import { printFirstRewriteScript } from "./disk";
+import { dataPath, configDirectory, nodesConfFile, configFile } from "../settings/configuration";
+import { detectFirstAofRewriteScript } from "./disk";
 import type { Options } from "../options";
 
 /**
@@ -14,7 +14,7 @@ export const crashHookPath = "/usr/local/lib/datastores/after-crash";
 const runningMarker = `${dataPath}/serves`;
 
 /** Returns a shell command that prints the end of a unit's journal, oldest line first. */
-export const printJournalScript = (unit: string): string => `timeout 10 journalctl -q -o cat -n 100000 -u ${unit}`;
+export const journalTailCommand = (unit: string): string => `timeout 10 journalctl -q -o cat -n 100000 -u ${unit}`;
 
 /**
  * Returns an awk program that reads a primary's log and prints the replicas that may have newer data than the primary's
@@ -71,7 +71,7 @@ export function crashHookScript(unit: string, persistence: Options["persistence"
   const queriesReplicas = persistence === "every-second";
   return `#!/bin/sh
 mark=${runningMarker}
-nodes=${dataPath}/${nodesFile}
+nodes=${dataPath}/${nodesConfFile}
 if [ "$1" = stopped ]; then
   # One that is stopped while it waits has not run.
   [ "$SERVICE_RESULT $EXIT_CODE" != "success exited" ] || rm -f $mark
@@ -79,7 +79,7 @@ if [ "$1" = stopped ]; then
 fi
 ${queriesReplicas ? loadedReplicasFunction(unit) : ""}id=$(sed -n 's/^\\([0-9a-f]*\\) .*myself,master[^ ]* .*/\\1/p' $nodes 2>/dev/null)
 if [ -e $mark ] && [ -n "$id" ]; then
-  if [ -n "$(${printFirstRewriteScript(dataPath)})" ]; then
+  if [ -n "$(${detectFirstAofRewriteScript(dataPath)})" ]; then
     aside=${dataPath}.outdated-$(date +%Y%m%d%H%M%S)
     echo "its disk has only what it had before its last full sync, and another member of its shard had more: that is in $aside now, and the next pulumi up brings the member back"
     mv -T ${dataPath} $aside && sync -f $aside
@@ -96,7 +96,7 @@ rm -f ${dataPath}/appendonlydir/temp-*.incr
 function waitForFailoverScript(unit: string, persistence: Options["persistence"]): string {
   const loadedFilter = persistence === "every-second" ? " | have_read" : "";
   return `  # Half of what it said would tell of a replica that it has lost since.
-  said=$(${printJournalScript(unit)}) || said=
+  said=$(${journalTailCommand(unit)}) || said=
   if grep -q "slave $id " $nodes && [ -n "$(printf '%s\\n' "$said" | awk '${replicasAheadProgram(persistence)}'${loadedFilter})" ]; then
     timeout=$(sed -n 's/^cluster-node-timeout "\\([0-9]*\\)".*/\\1/p' ${configFile} | tail -n 1)
     seconds=$((\${timeout:-15000} / 500))

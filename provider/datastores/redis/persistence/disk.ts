@@ -6,14 +6,14 @@ export type InfoFields = Record<string, string | undefined>;
  * Returns a shell command that prints `first=yes` during the first AOF rewrite after a full sync. Only that rewrite
  * creates a `temp-*.incr` file. `data` is the data directory, as a shell word.
  */
-export const printFirstRewriteScript = (data: string): string =>
+export const detectFirstAofRewriteScript = (data: string): string =>
   `[ -z "$(ls -d "${data}"/appendonlydir/temp-*.incr 2>/dev/null)" ] || echo first=yes`;
 
 /**
  * Returns whether the first AOF rewrite after a full sync is scheduled or running. Until that rewrite ends, the synced
  * data are only in memory. `first` is the result of `probeFirstAofRewrite`.
  */
-export const isFirstRewritePending = (info: InfoFields, first: string | undefined): boolean =>
+export const isFirstAofRewritePending = (info: InfoFields, first: string | undefined): boolean =>
   info.aof_rewrite_scheduled === "1" || (info.aof_rewrite_in_progress === "1" && first === "yes");
 
 /**
@@ -34,7 +34,7 @@ export function describeUnsavedData(
   if (persistence === "snapshots")
     return info.rdb_last_bgsave_status === "err" ? "the last snapshot failed" : undefined;
   if (info.aof_enabled !== "1") return "the append-only file is not open yet";
-  if (isFirstRewritePending(info, first)) {
+  if (isFirstAofRewritePending(info, first)) {
     const state = info.aof_rewrite_in_progress === "1" ? "still being" : "waiting to be";
     return `the data in memory are ${state} written to disk`;
   }

@@ -1,11 +1,16 @@
 import { errorMessage } from "../../../errors";
-import { eventually } from "../../../eventually";
+import { waitUntil } from "../../../waiting";
 import type { Guest } from "../../../guest/guest";
-import { noProgressSeconds, createProgressMeter, queryServers, waitForMembers } from "../cluster/polling";
+import {
+  noProgressTimeoutSeconds,
+  createProgressMeter,
+  queryServers,
+  waitUntilMembersPassCheck,
+} from "../cluster/polling";
 import { runWriteCommands, queryServer, type RedisContext, type ServerView } from "../cluster/client";
-import { vendorOf } from "../settings/configuration";
+import { vendorPackagesAndUser } from "../settings/configuration";
 import { describeUnsavedData } from "./disk";
-import { probeFirstRewrite } from "../observe";
+import { probeFirstAofRewrite } from "../observe";
 
 /** The number of failed AOF rewrites after which the wait for a server to save its data gives up. */
 const maxWriteFailures = 3;
@@ -22,8 +27,8 @@ export async function saveToDisk(cluster: RedisContext, members: string[], logGu
 
 /** Waits until the given members report that all their data are on disk. */
 export async function waitUntilPersisted(cluster: RedisContext, members: string[], logGuest: Guest): Promise<void> {
-  const diskChecks = new Map(members.map((name) => [name, createPersistenceCheck(cluster, name)]));
-  await waitForMembers(cluster, members, logGuest, {
+  const diskChecks = new Map(members.map((name) => [name, createDataSavedCheck(cluster, name)]));
+  await waitUntilMembersPassCheck(cluster, members, logGuest, {
     words: `${members.join(", ")} to save all data to disk`,
     check: (name, view) => diskChecks.get(name)!(view),
   });
@@ -33,7 +38,7 @@ export async function waitUntilPersisted(cluster: RedisContext, members: string[
  * Returns a polling function that yields true once all of a server's data are on disk, or else the reason why they are
  * not. The function throws after repeated failures of the AOF rewrite.
  */
-export function createPersistenceCheck(
+export function createDataSavedCheck(
   cluster: RedisContext,
   name: string,
 ): (view: ServerView) => Promise<true | string> {
@@ -42,13 +47,13 @@ export function createPersistenceCheck(
     const why = describeUnsavedData(
       info,
       cluster.spec.options.persistence,
-      await probeFirstRewrite(await cluster.guest(name), info),
+      await probeFirstAofRewrite(await cluster.guest(name), info),
     );
     const failures = Number(info.aof_rewrites_consecutive_failures ?? 0);
     initialCount ??= failures;
     if (why !== undefined && failures - initialCount >= maxWriteFailures)
       throw new Error(
-        `${name} failed ${failures - initialCount} times to write its data to disk. If \`df -h\` on that member shows a full disk, raise \`volume.size\`. Otherwise check \`sudo journalctl -u ${vendorOf(cluster.spec.options).server}\`. Then run \`pulumi up\` again`,
+        `${name} failed ${failures - initialCount} times to write its data to disk. If \`df -h\` on that member shows a full disk, raise \`volume.size\`. Otherwise check \`sudo journalctl -u ${vendorPackagesAndUser(cluster.spec.options).server}\`. Then run \`pulumi up\` again`,
       );
     return why ?? true;
   };
@@ -56,7 +61,7 @@ export function createPersistenceCheck(
 
 /** Takes a new RDB snapshot and waits until it is written. If one is already in progress, waits for it to end first. */
 export async function takeSnapshot(cluster: RedisContext, guest: Guest): Promise<void> {
-  const { server } = vendorOf(cluster.spec.options);
+  const { server } = vendorPackagesAndUser(cluster.spec.options);
   /** The server's snapshot count when this snapshot started. */
   let initialCount: number | undefined;
   const check = async (): Promise<true | string> => {
@@ -75,9 +80,9 @@ export async function takeSnapshot(cluster: RedisContext, guest: Guest): Promise
       );
     return Number(saves) > initialCount || "the snapshot has started";
   };
-  await eventually(
+  await waitUntil(
     `${guest.name} to write a snapshot`,
-    { seconds: noProgressSeconds, log: guest.log, progress: createProgressMeter(cluster, guest.name) },
+    { seconds: noProgressTimeoutSeconds, log: guest.log, progress: createProgressMeter(cluster, guest.name) },
     check,
   );
 }

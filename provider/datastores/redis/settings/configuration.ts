@@ -2,13 +2,13 @@ import { dirname } from "node:path";
 import { createHash, hkdfSync } from "node:crypto";
 import { trustBundleOf, listAuthorities } from "../../../security/bundle";
 import { mountPoint } from "../../../guest/volume";
-import type { Authority } from "../../../document/inputs";
+import type { CertificateAuthority } from "../../../document/inputs";
 import { escapeRedisValue, renderTemplate } from "../../../member/template";
 import { differingKeys } from "../../../document/unknowns";
 import type { Member, ClusterSpec } from "../../../planning/spec";
 import type { RunContext } from "../../../member/runContext";
 import { normalizeSettingValue, type Options } from "../options";
-import { acceptedClientPermissions, clientPermissions } from "./permissions";
+import { upToDateClientPermissions, clientPermissions } from "./permissions";
 
 type Passwords = RunContext<unknown>["passwords"];
 type ClientOptions = Pick<Options, "clientCommands">;
@@ -18,9 +18,12 @@ const vendors = {
   redis: { server: "redis-server", tools: "redis-tools", user: "redis" },
   valkey: { server: "valkey-server", tools: "valkey-tools", user: "valkey" },
 };
-export const vendorOf = ({ vendor }: Pick<Options, "vendor">) => vendors[vendor];
+export const vendorPackagesAndUser = ({ vendor }: Pick<Options, "vendor">) => vendors[vendor];
 
-export const requiredPackages = (options: Pick<Options, "vendor">): string[] => [vendorOf(options).server, "xfsprogs"];
+export const requiredPackages = (options: Pick<Options, "vendor">): string[] => [
+  vendorPackagesAndUser(options).server,
+  "xfsprogs",
+];
 /** The apt preferences file that pins the server's version. */
 export const aptPreferencesFile = "/etc/apt/preferences.d/99-datastore";
 
@@ -37,10 +40,10 @@ export function aptPreferences(vendor: Options["vendor"], version: string): stri
 }
 
 /** The name prefixes of the packages that must have the same version on all members. */
-export const packagePrefixes = ["redis", "valkey"];
+export const packageNamePrefixes = ["redis", "valkey"];
 
 export const port = 6379;
-export const busPort = 16379;
+export const clusterBusPort = 16379;
 /** The name of the Redis data directory, relative to the root of the member's volume. */
 export const dataDirectory = "redis";
 export const dataPath = `${mountPoint}/${dataDirectory}`;
@@ -52,20 +55,20 @@ export const dataPath = `${mountPoint}/${dataDirectory}`;
  * leave the file empty or truncated. The server then fails to start with "corrupted cluster config file" (Redis:
  * `cluster.c`, clusterSaveConfig; kernel: xfs, `inherit_sync`).
  */
-export const nodesFile = "cluster/nodes.conf";
+export const nodesConfFile = "cluster/nodes.conf";
 export const configDirectory = "/etc/datastores/redis";
 export const configFile = `${configDirectory}/server.conf`;
 /**
  * The file that records which settings the running server uses, in the format of `renderConfigHeader`. It is written at
  * each start, and updated when settings are changed at runtime.
  */
-export const runningHeaderFile = "/run/datastores/options";
+export const runningSettingsFile = "/run/datastores/options";
 
 /**
  * Returns the file or directory that holds a member's keys, relative to the data directory. The systemd unit checks for
  * it before a start, because a primary that started empty would make its replicas discard their data.
  */
-export const dataFile = ({ persistence }: Pick<Options, "persistence">): string =>
+export const persistenceFileName = ({ persistence }: Pick<Options, "persistence">): string =>
   persistence === "snapshots" ? "dump.rdb" : "appendonlydir";
 
 export const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
@@ -74,7 +77,7 @@ export const sha256 = (text: string): string => createHash("sha256").update(text
  * Returns the two ACL accounts that this package uses itself: one for administration and one for replication. Both
  * passwords are derived from the private key of the certificate authority, which is never copied to a member.
  */
-export const internalAccounts = (authority: Pick<Authority, "key">) => {
+export const deriveAdminAndReplicaUsers = (authority: Pick<CertificateAuthority, "key">) => {
   const password = (name: string) => Buffer.from(hkdfSync("sha256", authority.key, "", name, 24)).toString("base64url");
   return {
     administrator: { name: "datastores", password: password("administrator") },
@@ -86,10 +89,10 @@ export const internalAccounts = (authority: Pick<Authority, "key">) => {
  * Returns the administrator and replication accounts for each certificate authority (CA) whose private key is known.
  * The accounts of the CA that currently signs certificates come first.
  */
-export const accountsPerAuthority = (authority: Authority) =>
+export const adminAndReplicaUsersPerCa = (authority: CertificateAuthority) =>
   listAuthorities(authority)
     .filter(({ key }) => key !== "")
-    .map(internalAccounts);
+    .map(deriveAdminAndReplicaUsers);
 
 /**
  * The settings that cannot change while the server runs (Redis 7.0 and Valkey 8.1: `config.c`, IMMUTABLE_CONFIG). If
@@ -117,7 +120,7 @@ const immutableSettings = [
   "tcp-backlog",
 ];
 
-export const needsRestart = (key: string): boolean => immutableSettings.includes(key.toLowerCase());
+export const settingNeedsRestart = (key: string): boolean => immutableSettings.includes(key.toLowerCase());
 
 /**
  * Returns the settings that override the server's defaults. `live` settings apply at once, and `fixed` settings need a
@@ -136,15 +139,15 @@ export function serverSettings({ configuration, persistence, maxMemory }: Option
     .filter(([key]) => !(key in persistenceSettings));
   return {
     live: {
-      ...Object.fromEntries(userSettings.filter(([key]) => !needsRestart(key))),
+      ...Object.fromEntries(userSettings.filter(([key]) => !settingNeedsRestart(key))),
       ...persistenceSettings,
       ...(maxMemory === undefined ? {} : { maxmemory: String(maxMemory) }),
     },
-    fixed: Object.fromEntries(userSettings.filter(([key]) => needsRestart(key))),
+    fixed: Object.fromEntries(userSettings.filter(([key]) => settingNeedsRestart(key))),
   };
 }
 
-export const headerLineCount = 3;
+export const configHeaderLineCount = 3;
 
 /**
  * Returns the three comment lines at the top of the configuration file, which are used to detect changed settings:
@@ -154,7 +157,7 @@ export const headerLineCount = 3;
  *    only at a restart.
  * 3. A hash of the values of those settings.
  */
-export function configHeader(options: Options): string {
+export function renderConfigHeader(options: Options): string {
   const { live, fixed } = serverSettings(options);
   const { restartTrigger, upgradeTrigger } = options;
   const requiredPackages = upgradeTrigger ? `packages ${upgradeTrigger}` : undefined;
@@ -181,10 +184,10 @@ export function describeSettingChanges(was: Options, wanted: Options): string {
  * Returns the new content of `runningSettingsFile` after the desired runtime settings have been applied with `CONFIG
  * SET`. `running` is the file's current content. If a restart is pending, the result still shows that.
  */
-export function headerAfterLiveUpdate(options: Options, running: string): string {
-  if (needsNoRestart(options, running)) return configHeader(options);
-  const [started, wanted] = [running, configHeader(options)].map((text) => text.split("\n"));
-  return [...started!.slice(0, headerLineCount - 1), ...wanted!.slice(headerLineCount - 1)].join("\n");
+export function configHeaderAfterConfigSet(options: Options, running: string): string {
+  if (canApplySettingsLive(options, running)) return renderConfigHeader(options);
+  const [started, wanted] = [running, renderConfigHeader(options)].map((text) => text.split("\n"));
+  return [...started!.slice(0, configHeaderLineCount - 1), ...wanted!.slice(configHeaderLineCount - 1)].join("\n");
 }
 
 /**
@@ -194,15 +197,15 @@ export function headerAfterLiveUpdate(options: Options, running: string): string
 export const markRestartPending = (running: string): string => running.replace(/^# fixed .*$/m, "# fixed none");
 
 /** Formats a setting as it appears in the configuration file. */
-export const settingLine = (name: string, value: string): string => `\n${name} ${escapeRedisValue(value)}\n`;
+export const formatSettingLine = (name: string, value: string): string => `\n${name} ${escapeRedisValue(value)}\n`;
 
 /**
  * Returns whether a running server can get the desired settings without a restart. `started` is the header of the
  * configuration that the server runs with (see `renderConfigHeader`).
  */
-export function needsNoRestart(options: Options, started: string): boolean {
+export function canApplySettingsLive(options: Options, started: string): boolean {
   const [fixed = "", live = ""] = started.split("\n");
-  const [wantedFixed, wantedLive = ""] = configHeader(options).split("\n");
+  const [wantedFixed, wantedLive = ""] = renderConfigHeader(options).split("\n");
   const keys = (line: string) => line.split(" ").slice(2);
   return fixed === wantedFixed && keys(live).every((key) => keys(wantedLive).includes(key));
 }
@@ -216,21 +219,21 @@ const passwordHashes = (passwords: string[]): string => passwords.map((password)
  */
 export const aclUsers = (
   passwords: Passwords,
-  authority: Authority,
+  authority: CertificateAuthority,
   options: ClientOptions = {},
 ): Record<string, string> => {
-  const all = accountsPerAuthority(authority);
-  const hashesFor = (account: keyof ReturnType<typeof internalAccounts>) =>
+  const all = adminAndReplicaUsersPerCa(authority);
+  const hashesFor = (account: keyof ReturnType<typeof deriveAdminAndReplicaUsers>) =>
     passwordHashes(all.map((accountSet) => accountSet[account].password));
   return {
-    default: clientUserRules(passwords, options),
+    default: defaultUserAclRules(passwords, options),
     [all[0]!.administrator.name]: `reset on ${hashesFor("administrator")} ~* &* +@all`,
     [all[0]!.replica.name]: `reset on ${hashesFor("replica")} +psync +replconf +ping`,
   };
 };
 
 /** Returns the ACL rules of the `default` user, which clients log in as. */
-export const clientUserRules = (passwords: Passwords, options: ClientOptions = {}): string =>
+export const defaultUserAclRules = (passwords: Passwords, options: ClientOptions = {}): string =>
   userRules(passwords, clientPermissions(options));
 
 const userRules = (passwords: Passwords, permissions: string): string =>
@@ -241,40 +244,41 @@ const defaultUserLine = (client: string): string => `user default ${client}\n`;
  * Returns the ACL line of the configuration file that defines `default`, the user that clients log in as. This line is
  * checked and updated separately from the rest of the file.
  */
-export const clientUserLine = (passwords: Passwords, options: ClientOptions = {}): string =>
-  defaultUserLine(clientUserRules(passwords, options));
+export const defaultUserAclLine = (passwords: Passwords, options: ClientOptions = {}): string =>
+  defaultUserLine(defaultUserAclRules(passwords, options));
 /**
  * Returns every ACL line for the clients' user that needs no update. The first is the line that this version of the
  * package writes. A second line, if present, is what earlier versions wrote.
  */
-export const acceptedClientUserLines = (passwords: Passwords, options: ClientOptions = {}): string[] =>
-  acceptedClientPermissions(options).map((permissions) => defaultUserLine(userRules(passwords, permissions)));
+export const upToDateDefaultUserAclLines = (passwords: Passwords, options: ClientOptions = {}): string[] =>
+  upToDateClientPermissions(options).map((permissions) => defaultUserLine(userRules(passwords, permissions)));
 /** Returns whether `checksum` is the SHA-256 hash of an up-to-date ACL line for the clients' user. */
-export const isAcceptedClientLineHash = (
+export const isAclLineHashUpToDate = (
   checksum: string | undefined,
   passwords: Passwords,
   options: ClientOptions = {},
-): boolean => acceptedClientUserLines(passwords, options).some((line) => sha256(line) === checksum);
-export const withoutClientUser = (text: string): string => text.replace(/^user default .*\n/m, "");
-export const withClientUser = (text: string, line: string): string => text.replace(/^user default .*\n/m, () => line);
+): boolean => upToDateDefaultUserAclLines(passwords, options).some((line) => sha256(line) === checksum);
+export const removeDefaultUserAclLine = (text: string): string => text.replace(/^user default .*\n/m, "");
+export const replaceDefaultUserAclLine = (text: string, line: string): string =>
+  text.replace(/^user default .*\n/m, () => line);
 
 /** Returns a member's complete configuration file. It contains the replication password in plain text. */
 export function renderConfigFile(
   spec: ClusterSpec<Options>,
   self: Member,
   passwords: Passwords,
-  authority: Authority,
+  authority: CertificateAuthority,
 ): string {
   const { live, fixed } = serverSettings(spec.options);
-  const { replica } = accountsPerAuthority(authority)[0]!;
+  const { replica } = adminAndReplicaUsersPerCa(authority)[0]!;
   return (
-    configHeader(spec.options) +
+    renderConfigHeader(spec.options) +
     renderTemplate(dirname(__dirname), "server.conf", escapeRedisValue, {
       authority: sha256(trustBundleOf(authority)),
       folder: configDirectory,
       port,
       data: dataPath,
-      nodesFile,
+      nodesFile: nodesConfFile,
       self,
       replica,
       users: aclUsers(passwords, authority, spec.options),

@@ -29,7 +29,7 @@ const limitSettings = (share: (divisor: number, minimum: number) => string): Rec
  * Returns the replication limits for a running server, sized from the host's memory. Settings that the user has set in
  * `configuration` are left out. `memory` is in bytes, as `INFO` reports it.
  */
-export function memoryBasedLimits(
+export function replicationLimitsForMemory(
   memory: string | undefined,
   { configuration }: Pick<Options, "configuration">,
 ): Record<string, string> {

@@ -2,7 +2,13 @@ import { errorMessage } from "../../../errors";
 import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
 import { runWriteCommands, type Command, type RedisContext } from "../cluster/client";
-import { markRestartPending, configFile, runningHeaderFile, settingLine, serverSettings } from "./configuration";
+import {
+  markRestartPending,
+  configFile,
+  runningSettingsFile,
+  formatSettingLine,
+  serverSettings,
+} from "./configuration";
 
 /**
  * The settings whose values are space-separated lists. redis.conf allows several spaces between the items, but `CONFIG
@@ -49,10 +55,13 @@ export async function applyLiveSettings(
     const [unknown, immutable] = rejectionPatterns.map((pattern) => pattern.exec(errorMessage(failure))?.[1]);
     const key = unknown ?? immutable;
     if (key === undefined || !remaining.delete(key)) throw failure;
-    if (immutable !== undefined && !(await guest.probe(sh`cat ${configFile}`)).includes(settingLine(key, live[key]!)))
+    if (
+      immutable !== undefined &&
+      !(await guest.probe(sh`cat ${configFile}`)).includes(formatSettingLine(key, live[key]!))
+    )
       await guest.write(
-        runningHeaderFile,
-        markRestartPending(await guest.probe(sh`cat ${runningHeaderFile} 2>/dev/null || true`)),
+        runningSettingsFile,
+        markRestartPending(await guest.probe(sh`cat ${runningSettingsFile} 2>/dev/null || true`)),
       );
   }
 }

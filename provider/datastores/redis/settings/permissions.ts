@@ -62,7 +62,7 @@ export const clientPermissions = (options: ClientOptions): string =>
  * Returns every set of ACL permissions for clients that needs no update. If the user has not set `clientCommands`, the
  * defaults of earlier versions of this package are accepted too.
  */
-export const acceptedClientPermissions = (options: ClientOptions): string[] =>
+export const upToDateClientPermissions = (options: ClientOptions): string[] =>
   options.clientCommands === undefined
     ? [clientPermissions(options), legacyPermissions.join(" ")]
     : [clientPermissions(options)];

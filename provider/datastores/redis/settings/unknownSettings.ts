@@ -1,13 +1,13 @@
 import { dirname } from "node:path";
-import type { Software } from "../../../planning/versions";
-import { checkSettingNames, readKnownSettings, type UnknownSetting } from "../../../member/knownSettings";
+import type { VendorAndVersion } from "../../../planning/versions";
+import { findUnrecognizedSettings, readKnownSettings, type UnknownSetting } from "../../../member/knownSettings";
 
 /**
  * Returns the setting names that the desired server version may not recognize. Names are compared without regard to
  * case, as Redis does. Any other difference in spelling makes a name unknown.
  */
-export const unknownSettings = (settings: string[], wanted: Software): UnknownSetting[] =>
-  checkSettingNames(
+export const findUnknownSettings = (settings: string[], wanted: VendorAndVersion): UnknownSetting[] =>
+  findUnrecognizedSettings(
     settings,
     { plain: normalize, isMeantBy: (setting) => (name) => name === normalize(setting) },
     readKnownSettings(dirname(__dirname)),

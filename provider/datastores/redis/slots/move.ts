@@ -1,13 +1,13 @@
 import { dirname } from "node:path";
 import { Refused } from "../../../errors";
-import { eventually, type Progress } from "../../../eventually";
+import { waitUntil, type ProgressCounters } from "../../../waiting";
 import type { Guest } from "../../../guest/guest";
 import { parseKeyValues, sh } from "../../../guest/shell";
 import { allMemberNames } from "../../../member/runContext";
-import { renderTemplate, requirePlainWord } from "../../../member/template";
-import { waitForAgreement } from "../cluster/agreement";
-import { noProgressSeconds, queryServers, type ServerViews } from "../cluster/polling";
-import { memberAddress, adminCredentials, clientScript, type RedisContext } from "../cluster/client";
+import { renderTemplate, requireSafeConfigValue } from "../../../member/template";
+import { waitForClusterAgreement } from "../cluster/agreement";
+import { noProgressTimeoutSeconds, queryServers, type ServerViews } from "../cluster/polling";
+import { memberAddress, adminCredentials, renderPythonClient, type RedisContext } from "../cluster/client";
 import { configDirectory } from "../settings/configuration";
 import type { ActionHandler } from "../actions/prepare";
 import { shardPeers } from "../shards";
@@ -17,12 +17,12 @@ import { countSlots, parseSlots, type Slots } from "./slots";
 const unit = "datastores-move";
 
 /** Returns the source files of the Python program that moves slots, by file name. */
-export const moveProgramFiles = (): Record<string, string> => ({
-  "redis.py": clientScript(),
+export const renderSlotMoverFiles = (): Record<string, string> => ({
+  "redis.py": renderPythonClient(),
   ...Object.fromEntries(
     ["aside.py", "shards.py", "survey.py", "move.py"].map((file) => [
       file,
-      renderTemplate(dirname(__dirname), file, requirePlainWord, {}),
+      renderTemplate(dirname(__dirname), file, requireSafeConfigValue, {}),
     ]),
   ),
 });
@@ -31,7 +31,7 @@ export const moveProgramFiles = (): Record<string, string> => ({
  * Returns the JSON input for the Python program that migrates slots. It holds the credentials, the slots, and the
  * addresses of the source shard, the target shard and the other members.
  */
-export function buildMoveInput(
+export function buildSlotMoverInput(
   cluster: RedisContext,
   views: ServerViews,
   { from, to, slots }: { from: string; to: string; slots: Slots },
@@ -61,11 +61,11 @@ export function buildMoveInput(
  */
 export const moveSlots: ActionHandler = async (cluster, member, { to = "", argument = "" }) => {
   const slots = parseSlots(argument);
-  await waitForEarlierMove(cluster);
+  await waitForRunningSlotMove(cluster);
   const views = await queryServers(cluster, allMemberNames(cluster));
   const shards = [member.name, to].map(shardOf);
   const guest = await cluster.guest([...views.keys()].find((name) => !shards.includes(shardOf(name))) ?? to);
-  await startMoveUnit(guest, buildMoveInput(cluster, views, { from: member.name, to, slots }));
+  await startMoveUnit(guest, buildSlotMoverInput(cluster, views, { from: member.name, to, slots }));
   await waitForMoveUnit(guest, `${countSlots(slots)} slots to move from ${member.name} to ${to}`);
   const { Result } = parseKeyValues(await guest.probe(sh`systemctl show -p Result ${unit}`));
   const journal = await guest.probe(sh`journalctl -q -o cat -n 5 -u ${unit} | grep -v '^${unit}' || true`);
@@ -76,7 +76,7 @@ export const moveSlots: ActionHandler = async (cluster, member, { to = "", argum
     guest.log(
       `${duplicatesNotice} on ${to}. A failover interrupted their move, so clients did not find the older values. Restore any missing data from these copies, then delete them`,
     );
-  await waitForAgreement(cluster, allMemberNames(cluster), guest);
+  await waitForClusterAgreement(cluster, allMemberNames(cluster), guest);
 };
 
 /**
@@ -86,7 +86,8 @@ export const moveSlots: ActionHandler = async (cluster, member, { to = "", argum
 async function startMoveUnit(guest: Guest, input: string): Promise<void> {
   const file = `/run/${unit}.json`;
   await guest.write(file, input, { mode: "600" });
-  for (const [name, text] of Object.entries(moveProgramFiles())) await guest.write(`${configDirectory}/${name}`, text);
+  for (const [name, text] of Object.entries(renderSlotMoverFiles()))
+    await guest.write(`${configDirectory}/${name}`, text);
   const standardInput = `StandardInput=file:${file}`;
   const cleanup = `ExecStopPost=/bin/rm -f ${file}`;
   const program = `${configDirectory}/move.py`;
@@ -104,16 +105,16 @@ const lastJournalLine = async (guest: Guest): Promise<string> =>
  * Parses the numbers of migrated slots and keys from a log line of the slot migration program. The wait for a migration
  * continues while these numbers grow, because its duration depends on the number of keys.
  */
-export function parseMoveProgress(line: string): Progress {
+export function parseMoveProgress(line: string): ProgressCounters {
   const [, slots, keys] = /^(\d+) of \d+ slots, (\d+) keys/.exec(line) ?? [];
   return slots === undefined ? {} : { slots: Number(slots), keys: Number(keys) };
 }
 
 const waitForMoveUnit = (guest: Guest, description: string): Promise<void> =>
-  eventually(
+  waitUntil(
     description,
     {
-      seconds: noProgressSeconds,
+      seconds: noProgressTimeoutSeconds,
       log: guest.log,
       progress: async () => parseMoveProgress(await lastJournalLine(guest)),
     },
@@ -124,7 +125,7 @@ const waitForMoveUnit = (guest: Guest, description: string): Promise<void> =>
  * Waits until any slot migration that an earlier run started has ended. Two concurrent migrations would take each
  * other's slots. Removing a member during a migration would lose the keys that it had received.
  */
-export async function waitForEarlierMove(cluster: RedisContext): Promise<void> {
+export async function waitForRunningSlotMove(cluster: RedisContext): Promise<void> {
   // Check every host, because the migration program may be running on a member whose Redis server is down.
   for (const name of allMemberNames(cluster)) {
     const guest = await cluster.guest(name).catch(() => undefined);

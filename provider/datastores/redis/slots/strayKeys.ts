@@ -1,5 +1,5 @@
 import type { Guest } from "../../../guest/guest";
-import type { Authority } from "../../../document/inputs";
+import type { CertificateAuthority } from "../../../document/inputs";
 import { runReadCommands, isErrorReply } from "../cluster/client";
 import type { Node } from "../cluster/nodes";
 import { complementSlots, parseSlots } from "./slots";
@@ -21,7 +21,11 @@ return held`;
  * leaves such keys, and clients cannot find them. `CLUSTER NODES` is not enough to detect this: after both shards have
  * failed over, it no longer shows the slot as migrating.
  */
-export async function findStraySlots(guest: Guest, authority: Authority, { of, slots }: Node): Promise<number[]> {
+export async function findUnownedSlotsWithKeys(
+  guest: Guest,
+  authority: CertificateAuthority,
+  { of, slots }: Node,
+): Promise<number[]> {
   if (of !== undefined) return [];
   const [reply] = await runReadCommands(guest, authority, [
     ["EVAL", slotsWithKeysScript, 0, ...complementSlots(parseSlots(slots)).flat()],

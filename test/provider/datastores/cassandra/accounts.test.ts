@@ -1,6 +1,6 @@
 import { equal, match, ok, rejects } from "node:assert/strict";
-import { secure } from "../../../../provider/datastores/cassandra/accounts";
-import { providerAccounts } from "../../../../provider/datastores/cassandra/configuration";
+import { setUpSuperuserRoles } from "../../../../provider/datastores/cassandra/accounts";
+import { deriveManagementLogins } from "../../../../provider/datastores/cassandra/configuration";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { noQuorum, servers } from "./servers";
@@ -8,12 +8,12 @@ import { noQuorum, servers } from "./servers";
 describe("the provider's own account in Cassandra", () => {
   it("changes only its password after a CA rotation, and invalidates the credentials cache", async () => {
     const authority = { certificate: "new", key: "new key", trusted: [{ certificate: "old", key: "old key" }] };
-    const { password } = providerAccounts(authority)[0]!;
+    const { password } = deriveManagementLogins(authority)[0]!;
     const { ring, done } = servers(
       { mode: "NORMAL", unit: "active", letters: "UN", answers: { [password]: new Error("Bad credentials") } },
       { cqlsh: { answers: {} } },
     );
-    await secure({ ...ring, authority }, member("db-2"), { do: "secure", on: ["db-2"], argument: "2" });
+    await setUpSuperuserRoles({ ...ring, authority }, member("db-2"), { do: "secure", on: ["db-2"], argument: "2" });
     ok(done().includes(`ALTER ROLE datastores WITH PASSWORD = '${password}';`));
     match(done(), /ALTER ROLE.*nodetool invalidatecredentialscache datastores/s);
   });
@@ -21,7 +21,7 @@ describe("the provider's own account in Cassandra", () => {
   it("is not reported as missing while a member cannot verify passwords", async () => {
     const { ring, done } = servers({ mode: "NORMAL", unit: "active", letters: "UN", answers: { cqlsh: noQuorum } });
     await rejects(
-      fast(() => secure(ring, member("db-2"), { do: "secure", on: ["db-2"], argument: "2" })),
+      fast(() => setUpSuperuserRoles(ring, member("db-2"), { do: "secure", on: ["db-2"], argument: "2" })),
       /Cassandra on db-2 cannot verify passwords, because it cannot reach a quorum of the account's replicas/,
     );
     equal(done(), "");

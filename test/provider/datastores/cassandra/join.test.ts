@@ -1,5 +1,5 @@
 import { doesNotMatch, match, rejects } from "node:assert/strict";
-import { join } from "../../../../provider/datastores/cassandra/join";
+import { joinRing } from "../../../../provider/datastores/cassandra/join";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { servers } from "./servers";
@@ -13,7 +13,7 @@ describe("a joining Cassandra member", () => {
   it("fails the run and is not marked if its stream fails", async () => {
     const { ring, done } = servers(down, { "systemctl start": failed });
     await rejects(
-      fast(() => join(ring, member("db-2"), step)),
+      fast(() => joinRing(ring, member("db-2"), step)),
       /db-2 could not join, because a stream failed.*Run `pulumi up` again/,
     );
     doesNotMatch(done(), /"hasHadData":true/);
@@ -21,7 +21,7 @@ describe("a joining Cassandra member", () => {
 
   it("is restarted after a failed join, streams all data again, and cleans up the first attempt", async () => {
     const { ring, done } = servers(failed, { "systemctl stop": down, "systemctl start": normal });
-    await fast(() => join(ring, member("db-2"), step));
+    await fast(() => joinRing(ring, member("db-2"), step));
     match(
       done(),
       /systemctl stop.*reset_bootstrap_progress=true.*systemctl start.*nodetool cleanup.*"hasHadData":true/s,
@@ -31,7 +31,7 @@ describe("a joining Cassandra member", () => {
   it("allocates tokens for replication factor 2 only in a ring with two racks", async () => {
     const toldIn = async (rack: string) => {
       const { ring, done } = servers({ ...failed, rack }, { "systemctl stop": down, "systemctl start": normal });
-      await fast(() => join(ring, member("db-2"), step));
+      await fast(() => joinRing(ring, member("db-2"), step));
       return done();
     };
     match(await toldIn("az2"), /allow_system_properties=true .*_replication_factor=2.*systemctl start/s);
@@ -40,7 +40,7 @@ describe("a joining Cassandra member", () => {
 
   it("is repaired before it is marked if it replaces a lost member", async () => {
     const { ring, done } = servers({ ...down, letters: "DN" }, { "systemctl start": normal });
-    await fast(() => join(ring, member("db-2"), { ...step, argument: "lost" }));
+    await fast(() => joinRing(ring, member("db-2"), { ...step, argument: "lost" }));
     match(done(), /replace_address_first_boot=198\.18\.0\.12.*nodetool repair --full.*"hasHadData":true/s);
   });
 });

@@ -1,5 +1,5 @@
 import { doesNotMatch, match, rejects } from "node:assert/strict";
-import { leave } from "../../../../provider/datastores/cassandra/leave";
+import { decommissionAndStop } from "../../../../provider/datastores/cassandra/leave";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { servers } from "./servers";
@@ -7,7 +7,7 @@ import { servers } from "./servers";
 const normal = { mode: "NORMAL", unit: "active", letters: "UN" };
 const out = { mode: "DECOMMISSIONED", letters: undefined };
 const left = ({ ring }: ReturnType<typeof servers>) =>
-  fast(() => leave(ring, member("db-2"), { do: "leave", on: ["db-2"] }));
+  fast(() => decommissionAndStop(ring, member("db-2"), { do: "leave", on: ["db-2"] }));
 
 describe("a leaving Cassandra member", () => {
   for (const before of [normal, { ...normal, mode: "DECOMMISSION_FAILED", letters: "UL" }])

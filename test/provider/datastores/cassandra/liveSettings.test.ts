@@ -1,20 +1,20 @@
 import { deepEqual } from "node:assert/strict";
-import { renderCassandraYaml, parseSettings } from "../../../../provider/datastores/cassandra/configuration";
-import { liveSettingCommands, liveSettingArgs } from "../../../../provider/datastores/cassandra/liveSettings";
+import { renderCassandraYaml, parseCassandraYaml } from "../../../../provider/datastores/cassandra/configuration";
+import { nodetoolArgsForChanges, nodetoolArgsForSetting } from "../../../../provider/datastores/cassandra/liveSettings";
 import { optionsSchema } from "../../../../provider/datastores/cassandra/options";
 
 describe("a Cassandra setting that can be changed at runtime", () => {
   it("is converted to the unit that `nodetool` expects", () => {
-    deepEqual(liveSettingArgs("compaction_throughput", "32MiB/s"), ["setcompactionthroughput", "32"]);
-    deepEqual(liveSettingArgs("hinted_handoff_throttle", "2MiB"), ["sethintedhandoffthrottlekb", "2048"]);
-    deepEqual(liveSettingArgs("max_hint_window", "1d"), ["setmaxhintwindow", "86400000"]);
-    deepEqual(liveSettingArgs("write_request_timeout", undefined), ["settimeout", "write", "2000"]);
+    deepEqual(nodetoolArgsForSetting("compaction_throughput", "32MiB/s"), ["setcompactionthroughput", "32"]);
+    deepEqual(nodetoolArgsForSetting("hinted_handoff_throttle", "2MiB"), ["sethintedhandoffthrottlekb", "2048"]);
+    deepEqual(nodetoolArgsForSetting("max_hint_window", "1d"), ["setmaxhintwindow", "86400000"]);
+    deepEqual(nodetoolArgsForSetting("write_request_timeout", undefined), ["settimeout", "write", "2000"]);
   });
 
   it("needs a restart if `nodetool` cannot express the value or has no command for the setting", () => {
-    deepEqual(liveSettingArgs("compaction_throughput", "500KiB/s"), undefined);
-    deepEqual(liveSettingArgs("compaction_throughput", { size: 1 }), undefined);
-    deepEqual(liveSettingArgs("concurrent_reads", 64), undefined);
+    deepEqual(nodetoolArgsForSetting("compaction_throughput", "500KiB/s"), undefined);
+    deepEqual(nodetoolArgsForSetting("compaction_throughput", { size: 1 }), undefined);
+    deepEqual(nodetoolArgsForSetting("concurrent_reads", 64), undefined);
   });
 
   it("is applied only if the server's file differs, and is reset to its default when removed", () => {
@@ -22,18 +22,18 @@ describe("a Cassandra setting that can be changed at runtime", () => {
     const fileWith = (configuration: object) => {
       const given = optionsSchema.parse({ racks: ["az1"], configuration });
       const spec = { owner: { project: "p", stack: "s", cluster: "shop" }, members: [member], options: given };
-      return parseSettings(renderCassandraYaml(spec, member, { certificate: "CERTIFICATE" }, [member]));
+      return parseCassandraYaml(renderCassandraYaml(spec, member, { certificate: "CERTIFICATE" }, [member]));
     };
     const file = fileWith({ compaction_throughput: "32MiB/s", read_request_timeout: "8s" });
-    deepEqual(liveSettingCommands(file, fileWith({ read_request_timeout: "8000ms", concurrent_reads: 64 })), [
+    deepEqual(nodetoolArgsForChanges(file, fileWith({ read_request_timeout: "8000ms", concurrent_reads: 64 })), [
       ["setcompactionthroughput", "64"],
     ]);
     const byHand = "compaction_throughput: 16MiB/s\nread_request_timeout: [\n";
-    deepEqual(liveSettingCommands(parseSettings(byHand), file), [
+    deepEqual(nodetoolArgsForChanges(parseCassandraYaml(byHand), file), [
       ["setcompactionthroughput", "32"],
       ["settimeout", "read", "8000"],
     ]);
-    deepEqual(liveSettingCommands(fileWith({}), file), [
+    deepEqual(nodetoolArgsForChanges(fileWith({}), file), [
       ["setcompactionthroughput", "32"],
       ["settimeout", "read", "8000"],
     ]);

@@ -1,8 +1,8 @@
-import { authReplicas } from "../../../../provider/datastores/cassandra/seeds";
+import { authReplicationFactor } from "../../../../provider/datastores/cassandra/seeds";
 import {
   isServing,
   runningMembers,
-  type CommonStatus,
+  type HostStatus,
   type Status as Shown,
   type RunningStatus,
 } from "../../../../provider/datastores/cassandra/status";
@@ -49,7 +49,7 @@ export function running(names: string[], copies?: number): Seen {
       {
         ...upOf(name),
         ring: Object.fromEntries(names.map((each) => [each, "UN"])),
-        own: authReplicas(names.length),
+        own: authReplicationFactor(names.length),
         secured: true,
         ...(copies !== undefined && { copies, fewest: copies }),
       },
@@ -101,15 +101,15 @@ function expectUp(observed: Seen, what: string, except: string[] = []): void {
 }
 
 /** Returns the state on a member's volume and root disk, whether or not it is running. */
-export const marksOf = (status: Status): CommonStatus => {
-  const { installed, mounted, configured, hasHadData, left, ...others } = { ...prepared, ...status } as CommonStatus;
+export const marksOf = (status: Status): HostStatus => {
+  const { installed, mounted, configured, hasHadData, left, ...others } = { ...prepared, ...status } as HostStatus;
   const { version, writtenBy, files, surplus, held, unheld } = others;
   return JSON.parse(
     JSON.stringify({
       ...{ installed, mounted, configured, hasHadData, left },
       ...{ version, writtenBy, files, surplus, held, unheld },
     }),
-  ) as CommonStatus;
+  ) as HostStatus;
 };
 
 /** Stops a server, or models a power loss. Its volume keeps all data. */
@@ -212,7 +212,9 @@ function secure(observed: Seen, wanted: string[], copies?: string): void {
   expectUp(observed, "a repair of the accounts");
   const serving = runningMembers(Object.entries(observed)).filter(([, view]) => isServing(view));
   const own =
-    copies !== undefined ? Number(copies) : authReplicas(serving.filter(([name]) => wanted.includes(name)).length);
+    copies !== undefined
+      ? Number(copies)
+      : authReplicationFactor(serving.filter(([name]) => wanted.includes(name)).length);
   for (const [, view] of serving) Object.assign(view, { own, secured: true });
 }
 
@@ -226,14 +228,14 @@ function remove(observed: Seen, name: string): void {
 }
 
 /** Installs the desired version if the step names one. Otherwise keeps the previous version. */
-function install(self: CommonStatus, words: string | undefined): void {
+function install(self: HostStatus, words: string | undefined): void {
   const version = / to (\S+)$/.exec(words ?? "")?.[1] ?? self.version ?? self.writtenBy;
   Object.assign(self, { installed: true, ...(version && { version }) });
   delete self.unheld;
 }
 
 /** Discards all state that is not on the volume. */
-function onNewDisk(self: CommonStatus): void {
+function onNewDisk(self: HostStatus): void {
   if (self.version !== undefined) self.writtenBy ??= self.version;
   Object.assign(self, { installed: false, mounted: false, configured: false });
   delete self.version;
@@ -248,7 +250,7 @@ function verify(observed: Seen, wanted: string[], on: string[]): void {
   agree(observed, placesIn(observed));
   for (const name of on) {
     Object.assign(observed[name]!, joined);
-    delete (observed[name] as CommonStatus).held;
+    delete (observed[name] as HostStatus).held;
   }
 }
 
@@ -265,7 +267,7 @@ function restart(observed: Seen, name: string, step: Step): void {
 }
 
 const acts: Record<string, Act> = {
-  install: (observed, name, { note: words }) => install(observed[name] as CommonStatus, words),
+  install: (observed, name, { note: words }) => install(observed[name] as HostStatus, words),
   mount: (observed, name) => void Object.assign(observed[name]!, { mounted: true }),
   // The observed options of an unresponsive server stay the same until it is restarted.
   configure: (observed, name) =>
@@ -285,14 +287,14 @@ const acts: Record<string, Act> = {
   remove: (observed, _, { argument: what = "" }) => remove(observed, what),
   tidy: (observed, name) => {
     expectUp(observed, `${name}, which tidies,`);
-    delete (observed[name] as CommonStatus).surplus;
+    delete (observed[name] as HostStatus).surplus;
   },
   restart,
   resize: restart,
   rebuild: (observed, name, { argument: what }) => {
     if (what !== "idle") expectUp(observed, `a rebuild of ${name}`);
     stop(observed, name);
-    onNewDisk(observed[name] as CommonStatus);
+    onNewDisk(observed[name] as HostStatus);
   },
   leave,
   hold: (observed, name) => {
@@ -300,7 +302,7 @@ const acts: Record<string, Act> = {
     Object.assign(observed[name]!, { held: true });
   },
   upgrade: (observed, name) => {
-    const self = observed[name] as CommonStatus;
+    const self = observed[name] as HostStatus;
     if (self.version !== undefined) self.files = self.version;
   },
 };

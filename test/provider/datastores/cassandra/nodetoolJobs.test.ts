@@ -1,6 +1,6 @@
 import { deepEqual, match, rejects, throws } from "node:assert/strict";
 import { cqlshCredentials } from "../../../../provider/datastores/cassandra/cql";
-import { leave } from "../../../../provider/datastores/cassandra/leave";
+import { decommissionAndStop } from "../../../../provider/datastores/cassandra/leave";
 import { runNodetoolJob } from "../../../../provider/datastores/cassandra/nodetoolJobs";
 
 const ring = ["1", "2"]
@@ -27,7 +27,7 @@ describe("a Cassandra member", () => {
       guest: async (n: string) => guest(n),
     };
     await rejects(
-      leave(cluster as never, members[1]!, { do: "leave", on: ["db-2"] }),
+      decommissionAndStop(cluster as never, members[1]!, { do: "leave", on: ["db-2"] }),
       /whether db-2 owns data, because nodetool does not respond on db-1/,
     );
     deepEqual(done, []);

@@ -1,6 +1,6 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { renderCassandraYaml, renderRackProperties } from "../../../../provider/datastores/cassandra/configuration";
-import { observe } from "../../../../provider/datastores/cassandra/observe";
+import { observeMemberStatus } from "../../../../provider/datastores/cassandra/observe";
 import type { RunningStatus } from "../../../../provider/datastores/cassandra/status";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
@@ -13,7 +13,7 @@ describe("observing a Cassandra member", () => {
     return fast(async () => {
       const began = Date.now();
       Object.defineProperty(second, "letters", { get: () => (Date.now() - began >= seconds * 1000 ? "UN" : "DN") });
-      const status = (await observe(ring, member("db-1"))) as RunningStatus;
+      const status = (await observeMemberStatus(ring, member("db-1"))) as RunningStatus;
       return [status.ring["db-2"], Date.now() - began >= 1000 ? "waited" : "at once"];
     });
   }
@@ -33,7 +33,7 @@ describe("observing a Cassandra member", () => {
 
   it("reports a member as up even if it has no quorum to verify passwords", async () => {
     const { ring } = servers({ mode: "NORMAL", unit: "active", letters: "UN", answers: { cqlsh: noQuorum } });
-    const status = (await observe(ring, member("db-2"))) as RunningStatus;
+    const status = (await observeMemberStatus(ring, member("db-2"))) as RunningStatus;
     equal(status.is, "up");
     equal(status.secured, false);
   });
@@ -45,7 +45,10 @@ describe("observing a Cassandra member", () => {
       const options = encoded(renderCassandraYaml(ring.spec, member("db-2"), ring.authority, [member("db-1")]));
       const rack = encoded(renderRackProperties(ring.spec.options, "db-2"));
       second.answers = { "retry=yes": `options=${options}\nrack=${rack}\n${retry}`, ...nodetool };
-      const { is, configured } = (await observe({ ...ring, passive: true }, member("db-2"))) as RunningStatus;
+      const { is, configured } = (await observeMemberStatus(
+        { ...ring, passive: true },
+        member("db-2"),
+      )) as RunningStatus;
       return [is, configured];
     };
     deepEqual(await observed("retry=yes"), ["up", true]);

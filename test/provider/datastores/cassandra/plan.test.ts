@@ -1,9 +1,9 @@
 import { deepEqual, match } from "node:assert/strict";
 import { cassandra } from "../../../../provider/datastores/cassandra";
-import { model as previewModel } from "../../../../provider/datastores/cassandra/model";
+import { memberStatusModel as previewModel } from "../../../../provider/datastores/cassandra/model";
 import type { Status } from "../../../../provider/datastores/cassandra/status";
 import { unreachableStatus } from "../../../../provider/member/model";
-import type { Desired } from "../../../../provider/planning/spec";
+import type { DesiredClusterState } from "../../../../provider/planning/spec";
 import { answerOf, goldens } from "../../../support/plans";
 import { happened } from "./happened";
 import { blank, named, running, type Seen } from "./model";
@@ -29,7 +29,7 @@ describe("cassandra plan", () => {
   });
 });
 
-const answer = (spec: Desired, observed: Seen): string[] => answerOf(cassandra, spec, observed);
+const answer = (spec: DesiredClusterState, observed: Seen): string[] => answerOf(cassandra, spec, observed);
 const seenAs = (count: number, ...words: string[]): Seen => words.reduce(happened, running(named(count)));
 const nothingIsToDo = (observed: Record<string, Status>) =>
   deepEqual(answer({ members: Object.keys(observed) }, observed), []);

@@ -1,10 +1,10 @@
 import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
-import { plan } from "../../../../provider/datastores/cassandra/plan";
+import { planClusterChanges } from "../../../../provider/datastores/cassandra/plan";
 import { isServing, type RunningStatus } from "../../../../provider/datastores/cassandra/status";
 import { Refused } from "../../../../provider/errors";
 import type { Step } from "../../../../provider/planning/step";
-import type { Desired } from "../../../../provider/planning/spec";
+import type { DesiredClusterState } from "../../../../provider/planning/spec";
 import { during } from "./interruptions";
 import { happened } from "./happened";
 import { after, blank, named, placesIn, running, type Seen, type Status } from "./model";
@@ -194,10 +194,10 @@ describe("cassandra plan, when the flavor or image changes", () => {
               now = after(now, step, members);
             }
           };
-          const first = plan({ members, pending }, now);
+          const first = planClusterChanges({ members, pending }, now);
           go(first.slice(0, at % (first.length + 1)));
-          for (let round = 0; round < 3; round++) go(plan({ members, pending }, now));
-          deepEqual(plan({ members, pending }, now), []);
+          for (let round = 0; round < 3; round++) go(planClusterChanges({ members, pending }, now));
+          deepEqual(planClusterChanges({ members, pending }, now), []);
           deepEqual(done.resize.sort(), Object.keys(wanted.resize).sort());
           deepEqual(done.rebuild.sort(), Object.keys(wanted.rebuild).sort());
           deepEqual(isWell(members, now), []);
@@ -214,7 +214,7 @@ describe("cassandra plan, when the cluster is being stopped", () => {
         const members = named(size);
         const observed = running(members);
         const stop = { members, state: "stopped" as const };
-        const end = (spec: Desired, from: Seen) =>
+        const end = (spec: DesiredClusterState, from: Seen) =>
           run(spec, from)
             .filter(({ on }) => on.length > 0)
             .reduce((now, step) => after(now, step, members), from);
@@ -323,7 +323,9 @@ describe("cassandra plan, while no member serves", () => {
         const observed = Object.fromEntries(all.map((status, index) => [`db-${index + 1}`, status]));
         const members = named(Math.max(1, all.length - leavers));
         try {
-          const on = plan({ members }, observed).flatMap((step) => (step.do === "bootstrap" ? step.on : []));
+          const on = planClusterChanges({ members }, observed).flatMap((step) =>
+            step.do === "bootstrap" ? step.on : [],
+          );
           if (on.length === 0) return;
           begun++;
           deepEqual(on, ["db-1"]);

@@ -1,5 +1,5 @@
 import { deepEqual, rejects } from "node:assert/strict";
-import { runQuery } from "../../../../provider/datastores/cassandra/queries";
+import { runNodetoolQuery } from "../../../../provider/datastores/cassandra/queries";
 import { CommandFailed } from "../../../../provider/errors";
 
 /** Runs a query on a guest whose shared JVM gives `reply`, and whose `nodetool` command prints `printed`. */
@@ -9,7 +9,7 @@ function query(reply: string | Error, printed = "from the command\n") {
     if (reply instanceof Error) throw reply;
     return reply;
   };
-  return runQuery({ probe } as never, "netstats");
+  return runNodetoolQuery({ probe } as never, "netstats");
 }
 
 describe("a nodetool query", () => {

@@ -1,5 +1,5 @@
 import { equal, match, rejects } from "node:assert/strict";
-import { configure } from "../../../../provider/datastores/cassandra/prepare";
+import { configureMember } from "../../../../provider/datastores/cassandra/prepare";
 import { newAuthority } from "../../../../provider/security/certificates";
 import { member } from "../../../support/cluster";
 import { servers } from "./servers";
@@ -10,10 +10,10 @@ describe("a heap that is larger than the memory of a Cassandra member", () => {
     ring.spec.options.heap = "4G";
     ring.authority = await newAuthority("db");
     const step = { do: "configure" as const, on: ["db-2"] };
-    await rejects(configure(ring, member("db-2"), step), /heap is 4G, and db-2 has 2048 MiB/);
+    await rejects(configureMember(ring, member("db-2"), step), /heap is 4G, and db-2 has 2048 MiB/);
     equal(done(), "");
     const pending = async () => ({ resize: { "db-2": "m1.large" }, rebuild: {} });
-    await configure({ ...ring, pendingServerChanges: pending }, member("db-2"), step);
+    await configureMember({ ...ring, pendingServerChanges: pending }, member("db-2"), step);
     match(done(), /MAX_HEAP_SIZE=4G HEAP_NEWSIZE=1024M/);
   });
 });
@@ -31,7 +31,7 @@ describe("an option that determines Cassandra's data placement", () => {
     for (const [change, refusal] of changes) {
       const { ring, done } = servers({ mode: "NORMAL", unit: "active", answers });
       Object.assign(ring.spec.options, change);
-      await rejects(configure(ring, member("db-2"), step), refusal);
+      await rejects(configureMember(ring, member("db-2"), step), refusal);
       equal(done(), "");
     }
   });
@@ -40,7 +40,7 @@ describe("an option that determines Cassandra's data placement", () => {
     const { ring, done } = servers({ mode: "", unit: "failed", answers });
     ring.spec.options.numTokens = 4;
     ring.authority = await newAuthority("db");
-    await configure(ring, member("db-2"), step);
+    await configureMember(ring, member("db-2"), step);
     match(done(), /num_tokens: 4/);
   });
 });

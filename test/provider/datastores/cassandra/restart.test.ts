@@ -1,5 +1,5 @@
 import { equal, match, rejects } from "node:assert/strict";
-import { rebuild, restart } from "../../../../provider/datastores/cassandra/restart";
+import { rebuildMemberServer, restartMember } from "../../../../provider/datastores/cassandra/restart";
 import { newAuthority } from "../../../../provider/security/certificates";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
@@ -11,7 +11,7 @@ const step = { do: "restart" as const, on: ["db-2"] };
 describe("a restart of a Cassandra member", () => {
   it("disconnects clients and drains the member before it stops the server", async () => {
     const { ring, done } = servers(well);
-    await fast(() => restart(ring, member("db-2"), step));
+    await fast(() => restartMember(ring, member("db-2"), step));
     match(done(), /disablebinary.*drain.*systemctl stop.*systemctl start/s);
   });
 
@@ -23,7 +23,7 @@ describe("a restart of a Cassandra member", () => {
     drained.ring.authority = await newAuthority("db");
     const recovered = servers(well);
     for (const { ring } of [drained, recovered])
-      await fast(() => restart(ring, member("db-2"), { ...step, argument: "silent" }));
+      await fast(() => restartMember(ring, member("db-2"), { ...step, argument: "silent" }));
     match(drained.done(), /systemctl stop.*systemctl start/s);
     equal(recovered.done(), "");
   });
@@ -33,7 +33,7 @@ describe("a restart of a Cassandra member", () => {
       ...well,
       answers: { "nodetool netstats": "Mode: NORMAL\nRepair 5e1f\n    /198.18.0.11\n" },
     });
-    for (const act of [restart, rebuild])
+    for (const act of [restartMember, rebuildMemberServer])
       await rejects(
         fast(() => act(ring, member("db-2"), step)),
         /the streams on db-2 to finish.*Repair 5e1f/,

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
 import { internodePort, renderCassandraYaml } from "../../../../provider/datastores/cassandra/configuration";
-import { renderRetryScript } from "../../../../provider/datastores/cassandra/retryService";
+import { renderStartRetryScript } from "../../../../provider/datastores/cassandra/retryService";
 import { member } from "../../../support/cluster";
 import { servers } from "./servers";
 
@@ -46,7 +46,7 @@ describe("the retry of a Cassandra member after a boot", () => {
       "systemctl",
       `#!/bin/sh\ncase "$*" in *ActiveState*) head -n 1 states ;; *Job*) echo ${job} ;; *) echo "$*" >>done ;; esac`,
     );
-    write("retry", renderRetryScript("options", "let-start"));
+    write("retry", renderStartRetryScript("options", "let-start"));
     await execa("./retry", { cwd: folder, env: { PATH: `${folder}:${process.env.PATH}` }, reject: false });
     return readFileSync(join(folder, "done"), "utf8").split("\n").filter(Boolean);
   }

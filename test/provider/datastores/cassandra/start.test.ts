@@ -1,5 +1,5 @@
 import { equal, rejects } from "node:assert/strict";
-import { start } from "../../../../provider/datastores/cassandra/start";
+import { startMember } from "../../../../provider/datastores/cassandra/start";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { servers } from "./servers";
@@ -12,13 +12,13 @@ describe("a starting Cassandra member", () => {
     fast(async () => {
       const { ring, second } = servers(down, { "systemctl start": { mode: "STARTING", unit: "activating" } });
       setTimeout(() => Object.assign(second, { mode: "NORMAL", unit: "active", letters: "UN" }), 600_000);
-      await start(ring, member("db-2"), step);
+      await startMember(ring, member("db-2"), step);
       equal(second.unit, "active");
     }));
 
   it("fails the run if its server exits", () =>
     fast(async () => {
       const { ring } = servers(down, { "systemctl start": { unit: "failed" } });
-      await rejects(start(ring, member("db-2"), step), /Cassandra on db-2 exited/);
+      await rejects(startMember(ring, member("db-2"), step), /Cassandra on db-2 exited/);
     }));
 });

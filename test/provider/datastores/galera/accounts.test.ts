@@ -1,5 +1,5 @@
 import { deepEqual, match, ok } from "node:assert/strict";
-import { secureAccounts } from "../../../../provider/datastores/galera/accounts/mariadb";
+import { setUpMariadbAccounts } from "../../../../provider/datastores/galera/accounts/mariadb";
 import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
 import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { fast } from "../../../support/clock";
@@ -22,7 +22,7 @@ describe("galera accounts, restored on one member and replicated", () => {
   it("logs that a member that still rejects logins needs a restart", () =>
     fast(async () => {
       const said: string[] = [];
-      await secureAccounts(
+      await setUpMariadbAccounts(
         guest("db-1", true, said),
         [guest("db-2", false, said), guest("db-3", true, said)],
         ["not-a-secret"],

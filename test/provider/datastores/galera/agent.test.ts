@@ -4,16 +4,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
 import {
-  agentFolder,
-  enableRecovery,
+  recoveryAgentFolder,
+  enableAutomaticRecovery,
   disableRecoveryIfMembersChange,
   printRecoveryStatusScript,
 } from "../../../../provider/datastores/galera/recovery/agent";
 import { renderOptionsFile } from "../../../../provider/datastores/galera/settings/configuration";
-import { pauseRecovery } from "../../../../provider/datastores/galera/recovery/pause";
-import { takeOverRecovery } from "../../../../provider/datastores/galera/recovery/promise";
+import { pauseAutomaticRecovery } from "../../../../provider/datastores/galera/recovery/pause";
+import { cancelOngoingAutoRecovery } from "../../../../provider/datastores/galera/recovery/promise";
 import { vendors } from "../../../../provider/datastores/galera/vendors/vendor";
-import { galeraGuest, type GaleraGuest } from "../../../../provider/datastores/galera/guest";
+import { toGaleraGuest, type GaleraGuest } from "../../../../provider/datastores/galera/guest";
 import type { Guest } from "../../../../provider/guest/guest";
 import { sh } from "../../../../provider/guest/shell";
 import { cluster, member } from "../../../support/cluster";
@@ -63,18 +63,18 @@ for (const vendor of Object.values(vendors))
     const three = wanted(3);
     const isOff = async () =>
       (await guest.probe(printRecoveryStatusScript(guest, three.spec, self))) === "recovery=off\n";
-    const script = (words: string) => guest.run(`${agentFolder}/member ${words}`);
+    const script = (words: string) => guest.run(`${recoveryAgentFolder}/member ${words}`);
     const unitIs = (state: string, more = "") =>
       guest.write("/run/unit", `ActiveState=${state}\nUnitFileState=enabled\n${more}`);
     const report = async (before = ":") => {
       const program = 'import agent, json; print(json.dumps(agent.Agent("db-2").look()))';
-      const command = sh`cd ${agentFolder}; python3 -B -c ${program}`;
+      const command = sh`cd ${recoveryAgentFolder}; python3 -B -c ${program}`;
       return JSON.parse(await guest.probe(`${before}; ${command}`)) as Record<string, unknown>;
     };
 
     beforeEach(async () => {
       folder = mkdtempSync(join(tmpdir(), "agent-"));
-      guest = galeraGuest(guestIn(folder), vendor);
+      guest = toGaleraGuest(guestIn(folder), vendor);
       await guest.write("/usr/local/bin/systemctl", systemctl, { mode: "0755" });
       await guest.write(vendor.optionsFile, renderOptionsFile(three.spec, self, three.authority));
       await guest.run(`mkdir -p ${data} /usr/local/lib/datastores /etc/systemd/system
@@ -88,7 +88,7 @@ printf 'uuid:    ${uuid}\\nseqno:   42\\nsafe_to_bootstrap: 0\\n' >grastate.dat`
 
     it("is installed without touching the database's unit, and then reports the member's data", async () => {
       equal(await isOff(), true);
-      await enableRecovery(guest, three.spec, self);
+      await enableAutomaticRecovery(guest, three.spec, self);
       equal(await isOff(), false);
       equal(await guest.probe(`grep -c -w ${vendor.unit} /run/systemctl.log || true`), "0\n");
       const { server, off, unfit, data: found, hasView } = await report();
@@ -102,29 +102,32 @@ printf 'uuid:    ${uuid}\\nseqno:   42\\nsafe_to_bootstrap: 0\\n' >grastate.dat`
 
     it("fails the run if it cannot start, and is installed by the next run once the cause is fixed", async () => {
       await guest.run("touch /run/port-in-use");
-      await rejects(enableRecovery(guest, three.spec, self), /cannot start the recovery agent on db-2.*port 4570/s);
+      await rejects(
+        enableAutomaticRecovery(guest, three.spec, self),
+        /cannot start the recovery agent on db-2.*port 4570/s,
+      );
       await guest.run("rm /run/port-in-use");
-      await enableRecovery(guest, three.spec, self);
+      await enableAutomaticRecovery(guest, three.spec, self);
       equal(await isOff(), false);
     });
 
     it("is off during maintenance and after a membership change, even a reverted one", async () => {
-      await enableRecovery(guest, three.spec, self);
+      await enableAutomaticRecovery(guest, three.spec, self);
       await disableRecoveryIfMembersChange(guest, three.spec, self);
       equal(await isOff(), false);
-      await pauseRecovery(three, self);
+      await pauseAutomaticRecovery(three, self);
       equal(await isOff(), true);
       match(String((await report()).off), /maintenance/);
       await disableRecoveryIfMembersChange(guest, wanted(4).spec, self);
       await disableRecoveryIfMembersChange(guest, three.spec, self);
       match(String((await report()).unfit), /change of membership is unfinished/);
-      await enableRecovery(guest, three.spec, self);
+      await enableAutomaticRecovery(guest, three.spec, self);
       const { off, unfit } = await report();
       deepEqual([off, unfit, await isOff()], [null, null, false]);
     });
 
     it("distinguishes a waiting server from one busy with its data, and respects a manual stop and the start guard", async () => {
-      await enableRecovery(guest, three.spec, self);
+      await enableAutomaticRecovery(guest, three.spec, self);
       await unitIs("activating", "NRestarts=0\n");
       equal((await report()).server, "busy");
       await unitIs("activating", "NRestarts=1\n");
@@ -141,11 +144,11 @@ printf 'uuid:    ${uuid}\\nseqno:   42\\nsafe_to_bootstrap: 0\\n' >grastate.dat`
     });
 
     it("keeps the server from starting under a promise, which a run closes together with the saved view", async () => {
-      await enableRecovery(guest, three.spec, self);
+      await enableAutomaticRecovery(guest, three.spec, self);
       await script("promise 7 db-1");
       await rejects(script("may-start"), /not started: this member promised round 7 of a recovery to db-1/);
       deepEqual((await report()).promise, { round: 7, candidate: "db-1", open: true });
-      await takeOverRecovery(three);
+      await cancelOngoingAutoRecovery(three);
       await script("may-start");
       const { promise, hasView } = await report();
       deepEqual([promise, hasView], [{ round: 7, candidate: "db-1", open: false }, false]);

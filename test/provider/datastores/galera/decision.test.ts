@@ -1,11 +1,16 @@
 import { deepEqual, equal, match, ok, throws } from "node:assert/strict";
 import fc from "fast-check";
-import { evidenceHash } from "../../../../provider/datastores/galera/recovery/evidence";
+import { hashMemberDataStates } from "../../../../provider/datastores/galera/recovery/evidence";
 import { model as previewModel } from "../../../../provider/datastores/galera/model";
 import { plan, type Action } from "../../../../provider/datastores/galera/plan";
-import { isKnownUuid, isPrepared, canBootstrapFrom, isServing } from "../../../../provider/datastores/galera/status";
+import {
+  isNonZeroUuid,
+  isHostSetupComplete,
+  canBootstrapFrom,
+  isServing,
+} from "../../../../provider/datastores/galera/status";
 import { describeSteps as lines, type Step } from "../../../../provider/planning/step";
-import type { Desired } from "../../../../provider/planning/spec";
+import type { DesiredClusterState } from "../../../../provider/planning/spec";
 import { cuts } from "./interruptions";
 import { after, all, named, sight, type Seen } from "./model";
 import { predictionsOf } from "../../../support/predictions";
@@ -14,7 +19,7 @@ const { toStored: kept, assume: recall } = predictionsOf(previewModel);
 
 const of = (...words: string[]): Seen =>
   Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)]));
-const hash = (observed: Seen): string => evidenceHash(Object.entries(observed));
+const hash = (observed: Seen): string => hashMemberDataStates(Object.entries(observed));
 
 describe("galera: the evidence hash of a forced recovery", () => {
   it("is the same for any member order, and for the stored status", () => {
@@ -62,7 +67,7 @@ const holds = fc
   .map(([kind, uuid, seqno, more]) =>
     [kind.replace(/^(whole|torn|partial)/, `$1@${uuid}:${seqno}`), ...more].join(","),
   );
-const decided: fc.Arbitrary<{ spec: Required<Pick<Desired, "members" | "recovery">>; seen: Seen }> = fc
+const decided: fc.Arbitrary<{ spec: Required<Pick<DesiredClusterState, "members" | "recovery">>; seen: Seen }> = fc
   .array(holds, { minLength: 1, maxLength: 5 })
   .map((words) => of(...words))
   .filter((observed) => candidates(observed).length > 0 && !Object.values(observed).some(waitsToTell))
@@ -74,11 +79,11 @@ const decided: fc.Arbitrary<{ spec: Required<Pick<Desired, "members" | "recovery
 const candidates = (observed: Seen) =>
   Object.keys(observed).filter((name) => {
     const each = observed[name]!;
-    return each.is === "down" && canBootstrapFrom(each.data) && isKnownUuid(each.data.uuid);
+    return each.is === "down" && canBootstrapFrom(each.data) && isNonZeroUuid(each.data.uuid);
   });
 /** Checks whether a member's position can be observed only after it is prepared. */
 const waitsToTell = (each: Seen[string]) =>
-  each.is === "down" && each.data.is !== "none" && each.data.seqno < 0 && !isPrepared(each);
+  each.is === "down" && each.data.is !== "none" && each.data.seqno < 0 && !isHostSetupComplete(each);
 
 const starts = (steps: Step<Action>[]) =>
   steps.filter((step) => ["bootstrap", "recover"].includes(step.do)).flatMap((step) => step.on);
@@ -86,7 +91,7 @@ const starts = (steps: Step<Action>[]) =>
 describe("galera plan for a forced recovery", () => {
   const always = (
     numRuns: number,
-    holds: (it: { spec: Required<Pick<Desired, "members" | "recovery">>; seen: Seen }) => void,
+    holds: (it: { spec: Required<Pick<DesiredClusterState, "members" | "recovery">>; seen: Seen }) => void,
   ) => fc.assert(fc.property(decided, holds), { numRuns });
 
   it("bootstraps once from the chosen member, and converges with all desired members running", () =>
@@ -174,7 +179,7 @@ describe("galera plan for a forced recovery", () => {
     );
   });
 
-  const ends = (spec: Desired, end: Seen, cut: string) => {
+  const ends = (spec: DesiredClusterState, end: Seen, cut: string) => {
     for (const [name, each] of Object.entries(end)) {
       if (spec.members.includes(name)) ok(isServing(each), `${name} is ${each.is} ${cut}`);
       else ok(each.is === "down" && (each.data.is === "none" || each.left), `${name} is ${each.is} ${cut}`);
@@ -194,7 +199,7 @@ describe("galera plan for a forced recovery", () => {
       each.data.is === "none" ||
       before.is !== "down" ||
       before.data.is === "none" ||
-      (before.data.is === "partial" && !isKnownUuid(before.data.uuid))
+      (before.data.is === "partial" && !isNonZeroUuid(before.data.uuid))
     )
       return;
     // Data left by an interrupted join came from the cluster.

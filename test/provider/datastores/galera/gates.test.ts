@@ -1,8 +1,11 @@
 import { rejects } from "node:assert/strict";
-import { waitUntilFlushed, diskActivityWaitOptions } from "../../../../provider/datastores/galera/actions/gates";
-import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
-import { guestOf, type GaleraGuest } from "../../../../provider/datastores/galera/guest";
-import { eventually } from "../../../../provider/eventually";
+import {
+  waitUntilDataIsOnDisk,
+  waitOptionsWhileDiskIsBusy,
+} from "../../../../provider/datastores/galera/actions/gates";
+import { handlersByAction } from "../../../../provider/datastores/galera/actions/handlers";
+import { connectToMember, type GaleraGuest } from "../../../../provider/datastores/galera/guest";
+import { waitUntil } from "../../../../provider/waiting";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { guests, running } from "./servers";
@@ -14,7 +17,7 @@ describe("galera: waiting while clients write", () => {
   it("times out if another member does not join", () =>
     fast(async () => {
       const { three } = guests(running("db-1", "db-2"), { traffic: written });
-      await rejects(handlers.verify(three, member("db-1")), {
+      await rejects(handlersByAction.verify(three, member("db-1")), {
         name: "TimedOut",
         message:
           /^waited 30\d s for db-1, db-2, db-3 to be Synced in one cluster; last seen: .*db-3 is not responding yet$/,
@@ -25,7 +28,11 @@ describe("galera: waiting while clients write", () => {
     fast(async () => {
       const { three } = guests(running("db-1", "db-2", "db-3"), { traffic: written });
       await rejects(
-        eventually("the work", diskActivityWaitOptions(await guestOf(three, "db-1")), async () => "it goes on"),
+        waitUntil(
+          "the work",
+          waitOptionsWhileDiskIsBusy(await connectToMember(three, "db-1")),
+          async () => "it goes on",
+        ),
         { name: "TimedOut", message: /^waited 180\d s / },
       );
     }));
@@ -33,7 +40,7 @@ describe("galera: waiting while clients write", () => {
   describe("for received data to be flushed", () => {
     /** Creates a member that is still starting and has `left()` MiB of dirty pages. */
     const settling = async (left: () => number): Promise<GaleraGuest> => {
-      const guest = await guestOf(guests(running("db-1", "db-2", "db-3"), { traffic: written }).three, "db-1");
+      const guest = await connectToMember(guests(running("db-1", "db-2", "db-3"), { traffic: written }).three, "db-1");
       const probe: GaleraGuest["probe"] = async (command, input) =>
         command.includes("-p ActiveState -p Job")
           ? "ActiveState=activating\nJob=\n"
@@ -45,7 +52,7 @@ describe("galera: waiting while clients write", () => {
 
     it("times out if the amount to flush does not shrink", () =>
       fast(async () => {
-        await rejects(waitUntilFlushed(await settling(() => 5000 + (Date.now() % 7))), {
+        await rejects(waitUntilDataIsOnDisk(await settling(() => 5000 + (Date.now() % 7))), {
           name: "TimedOut",
           message: /^waited 9[34]\d s .*: the flush is still running/,
         });
@@ -54,7 +61,7 @@ describe("galera: waiting while clients write", () => {
     it("continues while the amount to flush shrinks", () =>
       fast(async () => {
         const began = Date.now();
-        await rejects(waitUntilFlushed(await settling(() => Math.max(0, 5000 - (Date.now() - began) / 1000))), {
+        await rejects(waitUntilDataIsOnDisk(await settling(() => Math.max(0, 5000 - (Date.now() - began) / 1000))), {
           name: "TimedOut",
           message: /^waited 59\d\d s .*, 4992 MiB less to flush, with no progress for 930 s$/,
         });

@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { galeraGroupName } from "../../../../provider/datastores/galera/settings/groupName";
-import { shortenGroupName } from "../../../../provider/datastores/galera/actions/shortenGroupName";
+import { shortenWsrepClusterName } from "../../../../provider/datastores/galera/actions/shortenGroupName";
 import { cluster } from "../../../support/cluster";
 import { loopback, type Loopback } from "./loopback";
 
@@ -29,7 +29,7 @@ describe("a single Galera member whose group name is too long", function () {
         )
       ).trim();
     const history = await said("wsrep_cluster_state_uuid");
-    await shortenGroupName(long, ["db-1"]);
+    await shortenWsrepClusterName(long, ["db-1"]);
     real.begin("db-2", [`--wsrep-cluster-name=${galeraGroupName(name)}`]);
     for (const deadline = Date.now() + 40_000; (await said("wsrep_cluster_size")) !== "2"; await sleep(200))
       ok(Date.now() < deadline, "nobody joins");
@@ -49,8 +49,8 @@ describe("a single Galera member whose group name is too long", function () {
         owner: { project: "shop", stack: "test", cluster: cluster_ },
       },
     });
-    await shortenGroupName(of("db"), ["db-1"]);
-    await shortenGroupName(of(name), ["db-1", "db-2"]);
+    await shortenWsrepClusterName(of("db"), ["db-1"]);
+    await shortenWsrepClusterName(of(name), ["db-1", "db-2"]);
     deepEqual(asked, []);
   });
 });

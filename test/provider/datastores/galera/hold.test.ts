@@ -1,5 +1,5 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
-import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
+import { handlersByAction } from "../../../../provider/datastores/galera/actions/handlers";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { guests, running, synced } from "./servers";
@@ -13,7 +13,7 @@ describe("holding a galera member", () => {
   it("waits for all members, installs the guard, marks the volume, stops the server and waits for the others", () =>
     fast(async () => {
       const { three, ran, asked, at } = guests(running("db-1", "db-2", "db-3"), { marks: { "db-1": mark } });
-      await handlers.hold(three, member("db-1"));
+      await handlersByAction.hold(three, member("db-1"));
       const places = [guard, marked, stopped].map((what) => at(what));
       ok(
         places.every((place, index) => place > (places[index - 1] ?? -1)),
@@ -28,7 +28,7 @@ describe("holding a galera member", () => {
       for (const left of [["db-2", "db-3"], ["db-3"]]) {
         const marks = { "db-1": held, ...(left.length === 1 && { "db-2": held }), [left[0]!]: mark };
         const { three, at } = guests(running(...left), { marks });
-        await handlers.hold(three, member(left[0]!));
+        await handlersByAction.hold(three, member(left[0]!));
         ok(at(marked) >= 0 && at(marked) < at(stopped));
       }
     }));
@@ -36,7 +36,7 @@ describe("holding a galera member", () => {
   it("does not begin while a member that is not held is missing", () =>
     fast(async () => {
       const { three, ran } = guests({ "db-1": synced(2), "db-2": synced(2) }, { marks: { "db-1": mark } });
-      await rejects(handlers.hold(three, member("db-1")), {
+      await rejects(handlersByAction.hold(three, member("db-1")), {
         name: "TimedOut",
         message:
           /waited 300 s for db-1, db-2, db-3 to be Synced in one cluster; last seen: .*db-3 is not responding yet/,
@@ -51,7 +51,7 @@ describe("holding a galera member", () => {
     fast(async () => {
       for (const views of [{ "db-2": synced(1, { primary: false }) }, {}]) {
         const { three, ran, at } = guests(views, { marks: { "db-2": mark } });
-        await handlers.hold(three, member("db-2"));
+        await handlersByAction.hold(three, member("db-2"));
         ok(at(marked) >= 0, ran.join("\n"));
         ok(!ran.some((line) => line.includes("systemctl start")));
       }
@@ -64,7 +64,7 @@ describe("holding a galera member", () => {
         `TYPE=xfs\nUUID=c0ffee\nmounted=no\nfiles=2\nmarker=${JSON.stringify({ project: "shop", stack: "test", cluster: "db", member: "db-2", hasHadData: true, left: false })}\n---\n`,
       ]) {
         const { three, at } = guests({}, { disk });
-        await rejects(handlers.hold(three, member("db-2")), {
+        await rejects(handlersByAction.hold(three, member("db-2")), {
           name: "Refused",
           message: /cannot mark a member as stopped unless its own volume is mounted/,
         });
@@ -80,7 +80,7 @@ describe("holding a galera member", () => {
       fast(async () => {
         const { three, ran, at } = guests(views, { marks: { "db-2": held } });
         const start = step === "join" ? "systemctl start" : "galera_new_cluster";
-        const started = handlers[step](three, member("db-2"));
+        const started = handlersByAction[step](three, member("db-2"));
         started.catch(() => undefined);
         while (at(start) < 0) await new Promise((resolve) => setTimeout(resolve, 10));
         match(ran[at("marked")]!, new RegExp(released));
@@ -92,7 +92,7 @@ describe("holding a galera member", () => {
   it("is undone by a verify if the stop was reverted before the server stopped", () =>
     fast(async () => {
       const { three, ran } = guests(running("db-1", "db-2", "db-3"), { marks: { "db-2": held } });
-      await handlers.verify(three, member("db-2"));
+      await handlersByAction.verify(three, member("db-2"));
       equal(ran.at(-1), `db-2 ${released}`);
     }));
 });

@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { copyInitialData } from "../../../../provider/datastores/galera/join/initialCopy";
+import { copyDataToNewMember } from "../../../../provider/datastores/galera/join/initialCopy";
 import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
 import { loopback, type Loopback } from "./loopback";
 
@@ -12,7 +12,7 @@ describe("the initial copy between real Galera members", function () {
   const guest = (name: string): GaleraGuest => ({ ...members.guest(name), log: (line) => void said.push(line) });
   const hasData = (name: string) => existsSync(join(members.folder(name), "data/ibdata1"));
   const copied = async () => {
-    await copyInitialData(guest("db-1"), guest("db-2"));
+    await copyDataToNewMember(guest("db-1"), guest("db-2"));
     return hasData("db-2");
   };
 
@@ -68,7 +68,7 @@ describe("the initial copy between real Galera members", function () {
         await members.sql("db-1", "INSERT INTO shop.lines (text) VALUES (REPEAT('x', 400));".repeat(40));
     };
     const writers = [write(), write(), write()];
-    await copyInitialData(guest("db-1"), guest("db-3"));
+    await copyDataToNewMember(guest("db-1"), guest("db-3"));
     ok(hasData("db-3"), said.join("\n"));
     await members.start("db-3");
     isWriting = false;

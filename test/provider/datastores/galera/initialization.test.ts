@@ -1,10 +1,10 @@
 import { equal, match } from "node:assert/strict";
-import { checkConfigurationChange } from "../../../../provider/datastores/galera/settings/initialization";
+import { checkImmutableSettingsUnchanged } from "../../../../provider/datastores/galera/settings/initialization";
 import type { Options } from "../../../../provider/datastores/galera/options";
 
 describe("an option that is fixed when the data is initialized", () => {
   const change = (was: Options["configuration"], wanted: Options["configuration"]) =>
-    checkConfigurationChange({ configuration: was }, { configuration: wanted });
+    checkImmutableSettingsUnchanged({ configuration: was }, { configuration: wanted });
 
   it("cannot change, and the error names the option and its initial value", () => {
     match(

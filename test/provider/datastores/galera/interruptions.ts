@@ -1,12 +1,12 @@
 import { plan } from "../../../../provider/datastores/galera/plan";
 import { describeSteps as lines } from "../../../../provider/planning/step";
-import type { Desired } from "../../../../provider/planning/spec";
+import type { DesiredClusterState } from "../../../../provider/planning/spec";
 import { after, during, type Seen } from "./model";
 
 /**
  * Yields every state that an interrupted plan can leave: between steps, with only some members done, or inside a step.
  */
-export function* cuts(spec: Desired, start: Seen): Generator<[string, Seen]> {
+export function* cuts(spec: DesiredClusterState, start: Seen): Generator<[string, Seen]> {
   let observed = start;
   for (const step of plan(spec, start)) {
     const [line] = lines([step]);

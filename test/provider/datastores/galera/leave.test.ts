@@ -1,6 +1,6 @@
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
+import { handlersByAction } from "../../../../provider/datastores/galera/actions/handlers";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { guests, running, synced, type View } from "./servers";
@@ -17,7 +17,7 @@ describe("galera steps that remove members", () => {
     it("waits for agreement, disables and stops the server, waits for the others, and marks the volume", () =>
       fast(async () => {
         const { three, ran, asked, at } = guests(running("db-1", "db-2", "db-3"), { leaving: ["db-3"], marks });
-        await handlers.leave(three, member("db-3"));
+        await handlersByAction.leave(three, member("db-3"));
         ok(at(disabled) <= at(stopped) && at(stopped) < at(marked), ran.join("\n"));
         deepEqual(asked[0]!.slice(-9), ["db-1", "db-2", "db-3", "db-1", "db-2", "db-3", "db-1", "db-2", "db-3"]);
         deepEqual(asked.at(-2), ["db-1", "db-2", "db-1", "db-2", "db-1", "db-2"]);
@@ -28,7 +28,7 @@ describe("galera steps that remove members", () => {
       fast(async () => {
         const views: Record<string, View> = { "db-1": synced(4), "db-2": synced(4), "db-3": synced(4) };
         const { three, ran } = guests(views, { leaving: ["db-3"], marks });
-        const left = handlers.leave(three, member("db-3"));
+        const left = handlersByAction.leave(three, member("db-3"));
         await sleep(700);
         deepEqual(ran, []);
         Object.assign(views, running("db-1", "db-2", "db-3"));
@@ -40,7 +40,7 @@ describe("galera steps that remove members", () => {
         const views = running("db-1", "db-2", "db-3");
         const { three, ran, at } = guests(views, { leaving: ["db-3"], marks });
         let ended = false;
-        const left = handlers.leave(three, member("db-3")).then(() => {
+        const left = handlersByAction.leave(three, member("db-3")).then(() => {
           ended = true;
         });
         while (!ran.at(-1)?.includes(stopped)) await sleep(10);
@@ -54,7 +54,7 @@ describe("galera steps that remove members", () => {
     it("disables a member that is down, and waits only for the others", () =>
       fast(async () => {
         const { three, ran, asked } = guests(running("db-1", "db-2"), { leaving: ["db-3"], marks });
-        await handlers.leave(three, member("db-3"));
+        await handlersByAction.leave(three, member("db-3"));
         ok(ran[0]!.includes(disabled) && ran.at(-1) === marked, ran.join("\n"));
         deepEqual(asked.at(-2), ["db-1", "db-2", "db-1", "db-2", "db-1", "db-2"]);
       }));
@@ -68,7 +68,7 @@ describe("galera steps that remove members", () => {
       it(`keeps a member that is ${what} while a remaining member is missing, because it may have the newest rows`, () =>
         fast(async () => {
           const { three, ran } = guests(views, { leaving: ["db-3"], marks });
-          await rejects(handlers.leave(three, member("db-3")), {
+          await rejects(handlersByAction.leave(three, member("db-3")), {
             name: "TimedOut",
             message:
               /waited 300 s for db-1, db-2(, db-3)? to be Synced in one cluster; last seen: .*db-2 is not responding yet/,
@@ -86,7 +86,7 @@ describe("galera steps that remove members", () => {
           "db-2": synced(3, { state: "Donor/Desynced" }),
         };
         const { three, ran, at } = guests(views, { leaving: ["db-3"], marks });
-        const left = handlers.leave(three, member("db-3"));
+        const left = handlersByAction.leave(three, member("db-3"));
         while (!ran.at(-1)?.includes(stopped)) await sleep(10);
         ok(at(disabled) <= at(stopped));
         Object.assign(views, { "db-1": synced(2), "db-2": synced(2) });
@@ -99,7 +99,7 @@ describe("galera steps that remove members", () => {
           leaving: ["db-3"],
           disk: "TYPE=ext4\nUUID=c0ffee\nmounted=no\n",
         });
-        await handlers.leave(three, member("db-3"));
+        await handlersByAction.leave(three, member("db-3"));
         deepEqual([at("marked"), at(stopped) >= 0], [-1, true]);
       }));
   });
@@ -107,14 +107,14 @@ describe("galera steps that remove members", () => {
   it("a stop leaves the server enabled for the next boot", () =>
     fast(async () => {
       const { three, ran } = guests({ "db-2": synced(0, { primary: false }) });
-      await handlers.stop(three, member("db-2"));
+      await handlersByAction.stop(three, member("db-2"));
       deepEqual(ran, ["db-2 runs systemctl stop --no-block mariadb"]);
     }));
 
   it("a stop kills a server that hangs because it was stopped while starting", () =>
     fast(async () => {
       const { three, ran } = guests({ "db-2": synced(3) }, { stops: Infinity, started: false });
-      await handlers.stop(three, member("db-2"));
+      await handlersByAction.stop(three, member("db-2"));
       deepEqual(
         ran.filter((line) => line.includes(" runs ")),
         ["db-2 runs systemctl stop --no-block mariadb", "db-2 runs systemctl kill --signal=KILL mariadb"],
@@ -123,7 +123,7 @@ describe("galera steps that remove members", () => {
         ran.join("\n"),
         /db-2 says killing MariaDB, because it was asked to stop while starting and has hung for 30 s/,
       );
-      await handlers.stop(three, member("db-2"));
+      await handlersByAction.stop(three, member("db-2"));
       equal(ran.filter((line) => line.includes("systemctl kill")).length, 1);
     }));
 
@@ -131,14 +131,14 @@ describe("galera steps that remove members", () => {
     fast(async () => {
       const { three, ran } = guests({ "db-2": synced(3) }, { stops: Infinity, started: false });
       await (await three.guest("db-2")).run("systemctl stop --no-block mariadb");
-      await handlers.stop(three, member("db-2"));
+      await handlersByAction.stop(three, member("db-2"));
       equal(ran.filter((line) => line.includes("systemctl kill")).length, 1);
     }));
 
   it("a stop waits for a server that is flushing its data, and logs progress", () =>
     fast(async () => {
       const { three, ran } = guests({ "db-2": synced(3) }, { stops: 600 });
-      await handlers.stop(three, member("db-2"));
+      await handlersByAction.stop(three, member("db-2"));
       deepEqual(
         ran.filter((line) => line.includes(" runs ")),
         ["db-2 runs systemctl stop --no-block mariadb"],
@@ -149,7 +149,7 @@ describe("galera steps that remove members", () => {
   describe("a clean", () => {
     const clean = async () => {
       const of = guests({}, { marks: { "db-2": { hasHadData: true, left: true } } });
-      await handlers.clean(of.three, member("db-2"));
+      await handlersByAction.clean(of.three, member("db-2"));
       return of;
     };
 

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { renderOptionsFile } from "../../../../provider/datastores/galera/settings/configuration";
-import { observe } from "../../../../provider/datastores/galera/observe";
+import { observeMemberStatus } from "../../../../provider/datastores/galera/observe";
 import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
 import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { fast } from "../../../support/clock";
@@ -132,7 +132,7 @@ export function probe({
     },
   };
   const spec = cluster(["db-1", "db-2", "db-3"], options, async () => guest);
-  return observe({ ...spec, passwords, passive }, self).then((sight) => ({
+  return observeMemberStatus({ ...spec, passwords, passive }, self).then((sight) => ({
     sight,
     changes,
     commands,

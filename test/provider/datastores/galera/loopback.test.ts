@@ -1,6 +1,6 @@
 import { equal, ok } from "node:assert/strict";
 import execa from "execa";
-import { eventually } from "../../../../provider/eventually";
+import { waitUntil } from "../../../../provider/waiting";
 import { loopback, type Loopback } from "./loopback";
 
 describe("real Galera members that are killed during a state transfer", function () {
@@ -16,7 +16,7 @@ describe("real Galera members that are killed during a state transfer", function
   it("leave no listener that would receive the data of the next test's donor", async () => {
     await members.start("db-1");
     members.begin("db-2");
-    await eventually(
+    await waitUntil(
       "the transfer to begin",
       { seconds: 60 },
       async () => members.log("db-1").includes("SST started on donor") || "it has not",

@@ -2,7 +2,7 @@ import { perconaVersions } from "../../../../provider/datastores/galera/vendors/
 import {
   isServing,
   type DataDirectoryState,
-  type Prepared,
+  type GaleraHostStatus,
   type Status,
 } from "../../../../provider/datastores/galera/status";
 import { isOlderVersion } from "../../../../provider/planning/versions";
@@ -10,7 +10,7 @@ import type { Step } from "../../../../provider/planning/step";
 
 export type Seen = Record<string, Status>;
 
-const prepared: Prepared = { installed: true, mounted: true, configured: true, hasHadData: true, left: false };
+const prepared: GaleraHostStatus = { installed: true, mounted: true, configured: true, hasHadData: true, left: false };
 const flags: Record<string, object> = {
   new: { hasHadData: false },
   uninstalled: { installed: false },
@@ -122,10 +122,10 @@ export function after(observed: Seen, step: Step, on: string[] = step.on): Seen 
   const change = (change: object) => on.forEach((name) => Object.assign(next[name]!, change));
   switch (step.do) {
     case "install":
-      on.forEach((name) => install(next[name] as Prepared, step.note));
+      on.forEach((name) => install(next[name] as GaleraHostStatus, step.note));
       break;
     case "upgrade":
-      on.forEach((name) => Object.assign(next[name]!, { tables: (next[name] as Prepared).version }));
+      on.forEach((name) => Object.assign(next[name]!, { tables: (next[name] as GaleraHostStatus).version }));
       break;
     case "mount":
       change({ mounted: true });
@@ -154,7 +154,7 @@ export function after(observed: Seen, step: Step, on: string[] = step.on): Seen 
     case "rebuild":
       on.forEach((name) => stop(next, name));
       change({ installed: false, mounted: false, configured: false });
-      on.forEach((name) => newDisk(next[name] as Prepared));
+      on.forEach((name) => newDisk(next[name] as GaleraHostStatus));
       break;
     case "resize":
       return step.argument === "idle" ? next : after(observed, { ...step, do: "restart" }, on);
@@ -184,8 +184,8 @@ export function after(observed: Seen, step: Step, on: string[] = step.on): Seen 
       break;
     case "verify":
       change({ hasHadData: true, left: false, chosenOver: undefined });
-      on.forEach((name) => delete (next[name] as Prepared).held);
-      on.forEach((name) => delete (next[name] as Prepared).recoveryOff);
+      on.forEach((name) => delete (next[name] as GaleraHostStatus).held);
+      on.forEach((name) => delete (next[name] as GaleraHostStatus).recoveryOff);
       agree(next);
       break;
     default:
@@ -262,7 +262,7 @@ function secure(observed: Seen): void {
 }
 
 /** Installs the version that the step's note names, or else the previous one. */
-function install(self: Prepared, words: string | undefined): void {
+function install(self: GaleraHostStatus, words: string | undefined): void {
   const version = / to (\S+)$/.exec(words ?? "")?.[1] ?? self.version ?? self.writtenBy;
   Object.assign(self, { installed: true, ...(version && { version }) });
   delete self.unheld;
@@ -273,7 +273,7 @@ function install(self: Prepared, words: string | undefined): void {
  * defaults.
  */
 function haveAlike(observed: Seen, name: string): void {
-  const self = observed[name] as Prepared;
+  const self = observed[name] as GaleraHostStatus;
   const others = Object.entries(observed).flatMap(([other, status]) =>
     other !== name && "installed" in status && status.version !== undefined ? [status] : [],
   );
@@ -292,7 +292,7 @@ function haveAlike(observed: Seen, name: string): void {
 }
 
 /** Drops everything that is not on the data volume. */
-function newDisk(self: Prepared): void {
+function newDisk(self: GaleraHostStatus): void {
   delete self.olderDefaults;
   self.recoveryOff = true;
   if (self.version !== undefined) self.writtenBy ??= self.version;
@@ -304,7 +304,7 @@ function newDisk(self: Prepared): void {
 /** Records the data that a forced recovery abandons. */
 function decide(observed: Seen, name: string, chosenOver: Record<string, string>): void {
   for (const other of Object.keys(chosenOver))
-    if ((observed[other] as Prepared).mounted) Object.assign(observed[other]!, { left: true });
+    if ((observed[other] as GaleraHostStatus).mounted) Object.assign(observed[other]!, { left: true });
   Object.assign(observed[name]!, { left: false, chosenOver });
 }
 
@@ -312,7 +312,7 @@ function decide(observed: Seen, name: string, chosenOver: Record<string, string>
 function start(observed: Seen, name: string, secured: boolean): void {
   const uuid = historyOf(observed, name);
   const had = observed[name]!;
-  const { version } = had as Prepared;
+  const { version } = had as GaleraHostStatus;
   // Existing data keeps its system tables. Transferred data has the donor's.
   const given = had.is === "down" && (had.data.is === "none" || had.data.is === "partial") && version !== undefined;
   observed[name] = {
@@ -385,7 +385,7 @@ function withDonor(observed: Seen): Seen {
   );
 }
 
-const preparedOf = (status: Status): Prepared => {
+const preparedOf = (status: Status): GaleraHostStatus => {
   const {
     installed,
     mounted,
@@ -399,7 +399,7 @@ const preparedOf = (status: Status): Prepared => {
     unheld,
     olderDefaults,
     recoveryOff,
-  } = { ...prepared, ...status } as Prepared;
+  } = { ...prepared, ...status } as GaleraHostStatus;
   return {
     installed,
     mounted,

@@ -1,18 +1,18 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { inspect } from "node:util";
 import fc from "fast-check";
-import { options, reservedSettingReason } from "../../../../provider/datastores/galera/options";
+import { optionsSchema, reservedSettingReason } from "../../../../provider/datastores/galera/options";
 import { validationFailuresOf, parseOrThrow } from "../../../../provider/document/inputs";
 
-const problems = (value: object) => validationFailuresOf(options, { vendor: "mariadb", ...value });
+const problems = (value: object) => validationFailuresOf(optionsSchema, { vendor: "mariadb", ...value });
 const refused = (key: string, value: unknown = "x") =>
   problems({ configuration: { [key]: value } }).some(({ property }) => property === `configuration.${key}`);
 
 describe("galera options", () => {
   it("requires only the vendor", () => {
-    deepEqual(parseOrThrow(options, { vendor: "mariadb" }, "options"), { vendor: "mariadb", configuration: {} });
+    deepEqual(parseOrThrow(optionsSchema, { vendor: "mariadb" }, "options"), { vendor: "mariadb", configuration: {} });
     deepEqual(
-      validationFailuresOf(options, {}).map(({ property }) => property),
+      validationFailuresOf(optionsSchema, {}).map(({ property }) => property),
       ["vendor"],
     );
   });

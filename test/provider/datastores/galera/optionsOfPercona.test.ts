@@ -1,8 +1,8 @@
 import { equal, match } from "node:assert/strict";
-import { options } from "../../../../provider/datastores/galera/options";
+import { optionsSchema } from "../../../../provider/datastores/galera/options";
 
 const refusalOf = (given: object): string =>
-  (options.safeParse({ vendor: "percona", ...given }).error?.issues ?? [])
+  (optionsSchema.safeParse({ vendor: "percona", ...given }).error?.issues ?? [])
     .map((issue) => `${issue.path.join(".")} ${(issue.code === "invalid_key" ? issue.issues[0]! : issue).message}`)
     .join("\n");
 

@@ -2,7 +2,7 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import fc from "fast-check";
 import { plan } from "../../../../provider/datastores/galera/plan";
 import { observeMariadbAccounts } from "../../../../provider/datastores/galera/accounts/logins";
-import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
+import { handlersByAction } from "../../../../provider/datastores/galera/actions/handlers";
 import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
 import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { describeSteps as lines } from "../../../../provider/planning/step";
@@ -77,7 +77,7 @@ function guests() {
     const planned = plan({ members }, observed);
     try {
       for (const { do: act, on } of planned.filter((step) => step.do !== "verify"))
-        await handlers[act]({ ...of, passwords }, member(on[0]!));
+        await handlersByAction[act]({ ...of, passwords }, member(on[0]!));
     } catch (error) {
       equal((error as Error).message, "the run is cut");
     }

@@ -1,14 +1,14 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { observePerconaAccounts, secureAccounts } from "../../../../provider/datastores/galera/accounts/percona";
+import { observePerconaAccounts, setUpPerconaAccounts } from "../../../../provider/datastores/galera/accounts/percona";
 import { renderOptionsFile } from "../../../../provider/datastores/galera/settings/configuration";
-import { unknownSettings } from "../../../../provider/datastores/galera/settings/unknownSettings";
+import { findUnrecognizedSettings } from "../../../../provider/datastores/galera/settings/unknownSettings";
 import type { Options } from "../../../../provider/datastores/galera/options";
-import { installUnitGuards, install } from "../../../../provider/datastores/galera/actions/prepare";
-import { baseOptionName } from "../../../../provider/datastores/galera/settings/spelling";
+import { installSystemdStartChecks, installDatabase } from "../../../../provider/datastores/galera/actions/prepare";
+import { optionNameWithoutPrefixes } from "../../../../provider/datastores/galera/settings/spelling";
 import { percona } from "../../../../provider/datastores/galera/vendors/vendor";
-import { galeraGuest } from "../../../../provider/datastores/galera/guest";
+import { toGaleraGuest } from "../../../../provider/datastores/galera/guest";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster, member } from "../../../support/cluster";
 
@@ -32,7 +32,7 @@ function guestOf(answer: (command: string, input: string) => string = () => "") 
     run: async (_, input = "") => (told.push(input), ""),
     write: async (path, content) => Boolean(files.set(path, content)),
   };
-  return { guest: galeraGuest(guest, percona), told, files };
+  return { guest: toGaleraGuest(guest, percona), told, files };
 }
 
 describe("a Galera member with Percona's server", () => {
@@ -42,7 +42,7 @@ describe("a Galera member with Percona's server", () => {
     const text = renderOptionsFile(spec, member("db-1"), { certificate: "" });
     match(text, /^max_connections = "5"$/m);
     match(text, /^wsrep_provider_options = "gcache\.size=1G"$/m);
-    const keys = [...text.matchAll(/^([a-z]\w+)/gm)].map(([, key = ""]) => baseOptionName(key));
+    const keys = [...text.matchAll(/^([a-z]\w+)/gm)].map(([, key = ""]) => optionNameWithoutPrefixes(key));
     ok(keys.length > 15);
     for (const version of ["8.0", "8.4"])
       deepEqual(
@@ -54,7 +54,7 @@ describe("a Galera member with Percona's server", () => {
 
   it("has a unit that can also bootstrap, and that does not initialize data before a join", async () => {
     const { guest, files } = guestOf();
-    await installUnitGuards(guest);
+    await installSystemdStartChecks(guest);
     const unit = files.get("/etc/systemd/system/mysql.service.d/datastore.conf")!;
     match(unit, /\[Service\]\nExecStartPre=\nExecStop=\nExecCondition=\+\/usr\/local\/lib\/datastores\/may-start\n/);
     match(unit, /^ExecStart=\nExecStart=\/usr\/sbin\/mysqld \$MYSQLD_OPTS \$_WSREP_NEW_CLUSTER /m);
@@ -65,7 +65,7 @@ describe("a Galera member with Percona's server", () => {
   it("is not installed over MariaDB, which is left as it is", async () => {
     const { guest, told, files } = guestOf((command) => (command.includes("mariadb.conf.d") ? "[mysqld]" : ""));
     const ofPercona = cluster(["db-1"], { vendor: "percona" as const, configuration: {} }, async () => guest);
-    await rejects(install(ofPercona, member("db-1")), /db-1 has MariaDB.*set `vendor` back to "mariadb"/);
+    await rejects(installDatabase(ofPercona, member("db-1")), /db-1 has MariaDB.*set `vendor` back to "mariadb"/);
     deepEqual([told, files.size], [[], 0]);
   });
 
@@ -73,14 +73,17 @@ describe("a Galera member with Percona's server", () => {
     const { guest, files } = guestOf((command) => (command.includes("VERSION_CODENAME") ? "bookworm\n" : ""));
     const other = guestOf(() => "1:8.0.40-31-1.bookworm\n").guest;
     const reach = async (name: string) => (name === "db-1" ? guest : other);
-    await install(cluster(["db-1", "db-2"], { vendor: "percona" as const, configuration: {} }, reach), member("db-1"));
+    await installDatabase(
+      cluster(["db-1", "db-2"], { vendor: "percona" as const, configuration: {} }, reach),
+      member("db-1"),
+    );
     match(files.get("/etc/apt/sources.list.d/datastores.list")!, /\/pxc-80\/apt bookworm main\n.*\/telemetry\/apt /);
   });
 
   it("keeps the previous password beside a new one, and discards it once it is removed", async () => {
     const { guest, told } = guestOf();
-    await secureAccounts(guest, ["new", "old"]);
-    await secureAccounts(guest, ["new"]);
+    await setUpPerconaAccounts(guest, ["new", "old"]);
+    await setUpPerconaAccounts(guest, ["new"]);
     const changes = told.map((text) => text.split("\n").filter((line) => /RETAIN|DISCARD/.test(line)));
     deepEqual(changes, [
       [
@@ -109,8 +112,8 @@ describe("a Galera member with Percona's server", () => {
 
   it("checks setting names against Percona's list, not MariaDB's", () => {
     const wanted = { vendor: "percona", version: "8.0" };
-    deepEqual(unknownSettings(["max_connections", "pxc_strict_mode"], wanted), []);
-    equal(unknownSettings(["aria_block_size"], wanted).length, 1);
-    equal(unknownSettings(["pxc_strict_mode"], { vendor: "mariadb", version: "10.11" }).length, 1);
+    deepEqual(findUnrecognizedSettings(["max_connections", "pxc_strict_mode"], wanted), []);
+    equal(findUnrecognizedSettings(["aria_block_size"], wanted).length, 1);
+    equal(findUnrecognizedSettings(["pxc_strict_mode"], { vendor: "mariadb", version: "10.11" }).length, 1);
   });
 });

@@ -3,7 +3,7 @@ import { galera } from "../../../../provider/datastores/galera";
 import { model as previewModel } from "../../../../provider/datastores/galera/model";
 import { plan } from "../../../../provider/datastores/galera/plan";
 import { describeSteps as lines } from "../../../../provider/planning/step";
-import type { Desired } from "../../../../provider/planning/spec";
+import type { DesiredClusterState } from "../../../../provider/planning/spec";
 import { answerOf, goldens } from "../../../support/plans";
 import { all, named, sight, type Seen } from "./model";
 import { predictionsOf } from "../../../support/predictions";
@@ -22,10 +22,10 @@ const statuses = (words: string[]): Seen =>
     }),
   );
 
-const answer = (spec: Desired, observed: Seen): string[] => answerOf(galera, spec, observed);
+const answer = (spec: DesiredClusterState, observed: Seen): string[] => answerOf(galera, spec, observed);
 
 /** Plans, and expects the same steps for Percona wherever no version matters. The others stand in `*-with-percona.plan`. */
-function planForBoth(spec: Desired, observed: Seen) {
+function planForBoth(spec: DesiredClusterState, observed: Seen) {
   const steps = plan(spec, observed);
   if (!Object.values(observed).some((each) => "version" in each || "writtenBy" in each))
     deepEqual(plan({ ...spec, vendor: "percona" }, observed), steps);

@@ -3,7 +3,10 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
-import { installUnitGuards, throwIfOptionsAreInvalid } from "../../../../provider/datastores/galera/actions/prepare";
+import {
+  installSystemdStartChecks,
+  throwIfOptionsAreInvalid,
+} from "../../../../provider/datastores/galera/actions/prepare";
 import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
 import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { cluster } from "../../../support/cluster";
@@ -12,7 +15,7 @@ describe("galera: a member's unit", () => {
   const given = async () => {
     const files = new Map<string, string>();
     const ran: string[] = [];
-    await installUnitGuards({
+    await installSystemdStartChecks({
       vendor: mariadb,
       name: "db-1",
       log: () => undefined,

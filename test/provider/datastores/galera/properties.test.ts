@@ -1,15 +1,15 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import fc from "fast-check";
 import { plan, type Action } from "../../../../provider/datastores/galera/plan";
-import { isKnownUuid, hasRecoverablePosition } from "../../../../provider/datastores/galera/status";
+import { isNonZeroUuid, hasRecoverableSeqno } from "../../../../provider/datastores/galera/status";
 import { Refused } from "../../../../provider/errors";
 import { describeSteps as lines, type Step } from "../../../../provider/planning/step";
-import type { Desired } from "../../../../provider/planning/spec";
+import type { DesiredClusterState } from "../../../../provider/planning/spec";
 import { under } from "../../../support/cluster";
 import { after, during, sight, type Seen } from "./model";
 import { scaled } from "../../../support/depth";
 
-type Case = Desired & { seen: Seen };
+type Case = DesiredClusterState & { seen: Seen };
 type Status = Seen[string];
 
 const flags = fc.subarray(["new", "uninstalled", "unmounted", "unconfigured", "unsecured", "safe", "left", "old"]);
@@ -176,7 +176,7 @@ describe("galera plan, for any observed state", () => {
         const from = whole.find(({ name }) => name === seed);
         if (holders(observed).length === 0) return;
         ok(from);
-        deepEqual(new Set(whole.map(({ uuid }) => uuid).filter(isKnownUuid)).size, 1);
+        deepEqual(new Set(whole.map(({ uuid }) => uuid).filter(isNonZeroUuid)).size, 1);
         for (const each of holders(observed))
           ok(each.seqno <= from.seqno || (each.is !== "partial" && each.uuid !== from.uuid), `${each.name} is newer`);
         const verified = whole.filter(({ hasHadData }) => hasHadData);
@@ -185,7 +185,7 @@ describe("galera plan, for any observed state", () => {
             (verified.length > 0 ? verified : whole).every(({ seqno }) => seqno >= 0),
             "a position is unknown",
           );
-        ok(isKnownUuid(from.uuid), "its history is unknown");
+        ok(isNonZeroUuid(from.uuid), "its history is unknown");
         const flagged = whole.filter(({ safeToBootstrap }) => safeToBootstrap);
         ok(flagged.length <= 1);
         if (from.is === "torn")
@@ -345,7 +345,7 @@ describe("galera plan, for any observed state", () => {
         (observed[from] as { uuid?: string } | undefined)?.uuid;
       const joining = holders(observed)
         .filter(({ name, is }) => on(steps, "join").includes(name) && is !== "partial")
-        .filter(({ uuid }) => isKnownUuid(uuid));
+        .filter(({ uuid }) => isNonZeroUuid(uuid));
       deepEqual(
         on(steps, "clean").sort(),
         joining.filter(({ uuid, left }) => left && uuid !== history).map(({ name }) => name),
@@ -432,7 +432,7 @@ describe("galera plan, for any observed state", () => {
           ["bootstrap", "recover"].includes(steps.at(-1)!.do),
         lines(steps).join("; "),
       );
-      const telling = holders(it.seen).filter((each) => hasRecoverablePosition(each) && !each.left);
+      const telling = holders(it.seen).filter((each) => hasRecoverableSeqno(each) && !each.left);
       ok(
         (holders(it.seen).length > 1 || telling[0]?.is === "torn") &&
           telling.some(
@@ -574,7 +574,8 @@ describe("galera plan, for stopping a cluster", () => {
       const before = steps.slice(0, index).reduce((now, each) => after(now, each), observed);
       return [before, ...during(before, step), after(before, step)];
     });
-  const end = (spec: Desired, observed: Seen) => plan(spec, observed).reduce((now, step) => after(now, step), observed);
+  const end = (spec: DesiredClusterState, observed: Seen) =>
+    plan(spec, observed).reduce((now, step) => after(now, step), observed);
 
   it("only holds members, running ones one at a time, until all are held", () =>
     fc.assert(

@@ -2,14 +2,17 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunContext } from "../../../../provider/member/runContext";
-import { secureAccounts } from "../../../../provider/datastores/galera/accounts/mariadb";
+import { setUpMariadbAccounts } from "../../../../provider/datastores/galera/accounts/mariadb";
 import { findSlowWrite, type SlowWrite } from "../../../../provider/datastores/galera/report/slowWrites";
 import { observeMariadbAccounts } from "../../../../provider/datastores/galera/accounts/logins";
-import { reloadCertificatesInMariadb } from "../../../../provider/datastores/galera/settings/providerOptions";
+import { reloadMariadbCertificatesSql } from "../../../../provider/datastores/galera/settings/providerOptions";
 import { findUnreplicatedTables } from "../../../../provider/datastores/galera/report/unreplicatedTables";
-import { tryRestoreRootLogin, restartWithRootReset } from "../../../../provider/datastores/galera/accounts/rootAccess";
-import { execute, loadDumpCommand } from "../../../../provider/datastores/galera/sql";
-import { eventually } from "../../../../provider/eventually";
+import {
+  tryRestoreRootLogin,
+  restartToResetRootLogin,
+} from "../../../../provider/datastores/galera/accounts/rootAccess";
+import { executeSqlAsRoot, loadDumpCommand } from "../../../../provider/datastores/galera/sql";
+import { waitUntil } from "../../../../provider/waiting";
 import { loopback, type Loopback } from "./loopback";
 
 /**
@@ -67,7 +70,7 @@ describe("real Galera members", function () {
   it("all get the accounts that are created on one member", async () => {
     const [one, two] = guests();
     deepEqual(await secured("first"), [false, false]);
-    await secureAccounts(one, [two], ["first"]);
+    await setUpMariadbAccounts(one, [two], ["first"]);
     deepEqual(await secured("first"), [true, true]);
     deepEqual(await secured("other"), [false, false]);
   });
@@ -75,7 +78,7 @@ describe("real Galera members", function () {
   it("change passwords despite a validation plugin, and leave validation enabled", async () => {
     const [one, two] = guests();
     for (const name of names) await members.sql(name, "INSTALL SONAME 'simple_password_check'");
-    await secureAccounts(two, [one], ["second", "first"]);
+    await setUpMariadbAccounts(two, [one], ["second", "first"]);
     deepEqual(await secured("second", "first"), [true, true]);
     await rejects(members.sql("db-2", "CREATE USER weak IDENTIFIED BY 'weak'"), /ERROR 1819/);
     equal(await members.sql("db-2", "SELECT @@strict_password_validation"), "1\n");
@@ -86,19 +89,19 @@ describe("real Galera members", function () {
     await members.sql("db-1", oldAccounts);
     // The other member applies the dump a moment later.
     for (const name of names)
-      await eventually(`${name} to reject root`, { seconds: 30 }, () =>
+      await waitUntil(`${name} to reject root`, { seconds: 30 }, () =>
         members.sql(name, "SELECT 1").then(
           () => "root can log in",
           (error) => /ERROR 1045/.test(String(error)) || String(error),
         ),
       );
     equal(await tryRestoreRootLogin(one, ["second"]), false);
-    await restartWithRootReset(one, async () => {
+    await restartToResetRootLogin(one, async () => {
       await members.stop("db-1");
       await members.start("db-1");
     });
     ok(await tryRestoreRootLogin(one, ["second"]));
-    await secureAccounts(one, [two], ["third"]);
+    await setUpMariadbAccounts(one, [two], ["third"]);
     deepEqual(await secured("third"), [true, true]);
     deepEqual(readdirSync(`${members.folder("db-1")}/etc/mariadb.conf.d`), []);
   });
@@ -132,7 +135,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO PUBLIC`,
       ).size;
     equal(await sums(), 2);
     const said: string[] = [];
-    await secureAccounts({ ...one, log: (line) => said.push(line) }, [two], ["third"]);
+    await setUpMariadbAccounts({ ...one, log: (line) => said.push(line) }, [two], ["third"]);
     match(said.at(-1)!, /^cannot create these accounts on all members: 'pay'@'%'\. /);
     equal(await sums(), 1);
     equal(
@@ -145,8 +148,8 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO PUBLIC`,
     const [one, two] = guests();
     // This mode includes ANSI.
     await under({ tx_read_only: "ON", max_join_size: "1", sql_mode: "ORACLE" }, async () => {
-      await secureAccounts(one, [two], ["third"]);
-      await execute(two, reloadCertificatesInMariadb);
+      await setUpMariadbAccounts(one, [two], ["third"]);
+      await executeSqlAsRoot(two, reloadMariadbCertificatesSql);
       deepEqual(await secured("third"), [true, true]);
     });
   });
@@ -163,7 +166,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO PUBLIC`,
   ('%', 'żółw\\\\', '{"access":0,"plugin":"mysql_native_password","authentication_string":"*0000000000000000000000000000000000000002"}');
 FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     );
-    await under({ sql_mode: "''" }, () => secureAccounts(one, [two], ["third"]));
+    await under({ sql_mode: "''" }, () => setUpMariadbAccounts(one, [two], ["third"]));
     equal(
       await members.sql(
         "db-2",
@@ -187,7 +190,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
       "DELETE FROM mysql.global_priv WHERE User = 'root' AND Host = 'localhost'; FLUSH PRIVILEGES",
     );
     await rejects(members.sql("db-2", "SELECT 1"), /ERROR 1045/);
-    await secureAccounts(one, [two], ["third"]);
+    await setUpMariadbAccounts(one, [two], ["third"]);
     deepEqual(await secured("third"), [true, true]);
   });
 
@@ -197,7 +200,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     match((await observeMariadbAccounts(two, ["third"])).keptOut!, /^ERROR 1142 .*command denied/);
     equal(await tryRestoreRootLogin(one, ["other"]), false);
     ok(await tryRestoreRootLogin(one, ["third"]));
-    await secureAccounts(one, [two], ["third"]);
+    await setUpMariadbAccounts(one, [two], ["third"]);
     deepEqual(await secured("third"), [true, true]);
   });
 
@@ -207,7 +210,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
       await members.sql("db-1", "CREATE OR REPLACE USER root@localhost IDENTIFIED VIA unix_socket");
       match((await observeMariadbAccounts(one, ["third"])).keptOut ?? "", /^ERROR 1142 /);
       ok(await tryRestoreRootLogin(one, ["third"]));
-      await secureAccounts(one, [two], ["third"]);
+      await setUpMariadbAccounts(one, [two], ["third"]);
     });
   });
 
@@ -216,13 +219,13 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     for (const who of ["root@'%'", "mysql@localhost"]) {
       await members.sql("db-1", `ALTER USER ${who} ACCOUNT LOCK`);
       deepEqual((await observeMariadbAccounts(one, ["third"])).secured, false, who);
-      await secureAccounts(one, [two], ["third"]);
+      await setUpMariadbAccounts(one, [two], ["third"]);
       deepEqual(await secured("third"), [true, true], who);
     }
     await members.sql("db-1", "ALTER USER root@localhost ACCOUNT LOCK");
     match((await observeMariadbAccounts(one, ["third"])).keptOut ?? "", /^ERROR 4151 /);
     ok(await tryRestoreRootLogin(one, ["third"]));
-    await secureAccounts(one, [two], ["third"]);
+    await setUpMariadbAccounts(one, [two], ["third"]);
     deepEqual(await secured("third"), [true, true]);
   });
 
@@ -244,7 +247,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     await under({ init_connect: "'INSERT INTO audit.logins VALUES (CURRENT_USER())'" }, async () =>
       equal(await one.run("mariadb --user=mysql --batch --skip-column-names -e 'SELECT 1'"), "1\n"),
     );
-    await secureAccounts(one, [two], ["third"]);
+    await setUpMariadbAccounts(one, [two], ["third"]);
     deepEqual(await secured("third"), [true, true]);
   });
 

@@ -1,5 +1,5 @@
 import { deepEqual, equal, match } from "node:assert/strict";
-import { report } from "../../../../provider/datastores/galera/report/report";
+import { reportMemberStatus } from "../../../../provider/datastores/galera/report/report";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster, member } from "../../../support/cluster";
 import { status, way } from "./look";
@@ -59,7 +59,7 @@ async function told({
     },
   };
   const of = cluster(["db-1", "db-2", "db-3"], {}, async () => guest);
-  return { commands, ...(await report({ ...of, spec: { ...of.spec, state: wanted } }, member("db-2"))) };
+  return { commands, ...(await reportMemberStatus({ ...of, spec: { ...of.spec, state: wanted } }, member("db-2"))) };
 }
 
 describe("galera report", () => {

@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { newAuthority } from "../../../../provider/security/certificates";
-import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
+import { handlersByAction } from "../../../../provider/datastores/galera/actions/handlers";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { guests, running, synced, type View } from "./servers";
@@ -23,7 +23,7 @@ describe("a restart of a galera member", () => {
     fast(async () => {
       const views: Record<string, View | undefined> = running("db-1", "db-2", "db-3");
       const { three, ran, asked, at } = guests(views);
-      await Promise.all([handlers.restart(three, member("db-2")), comesBack(views, at)]);
+      await Promise.all([handlersByAction.restart(three, member("db-2")), comesBack(views, at)]);
       const places = [unit, stop, start].map((what) => at(what));
       ok(
         places.every((place, index) => place > (places[index - 1] ?? -1)),
@@ -42,7 +42,11 @@ describe("a restart of a galera member", () => {
       const views: Record<string, View | undefined> = {};
       const locked = ["db-1", "db-2", "db-3"];
       const { three, ran, at } = guests(views, { locked, mute: locked });
-      const restarted = handlers.restart(three, member("db-1"), { do: "restart", on: ["db-1"], argument: "locked" });
+      const restarted = handlersByAction.restart(three, member("db-1"), {
+        do: "restart",
+        on: ["db-1"],
+        argument: "locked",
+      });
       while (at(start) < 0) await sleep(10);
       Object.assign(views, { "db-1": synced(3) });
       await restarted;
@@ -76,7 +80,11 @@ describe("a restart of a galera member", () => {
         down: ["db-1"],
         unit: "ActiveState=activating\nNRestarts=0",
       });
-      const restarted = handlers.restart(three, member("db-1"), { do: "restart", on: ["db-1"], argument: "locked" });
+      const restarted = handlersByAction.restart(three, member("db-1"), {
+        do: "restart",
+        on: ["db-1"],
+        argument: "locked",
+      });
       while (at(start) < 0) await sleep(10);
       Object.assign(views, { "db-1": synced(3) });
       await restarted;
@@ -91,7 +99,7 @@ describe("a restart of a galera member", () => {
   it("stops nothing if the member accepts root's login again", () =>
     fast(async () => {
       const { three, ran } = guests(running("db-1", "db-2", "db-3"));
-      await handlers.restart(three, member("db-1"), { do: "restart", on: ["db-1"], argument: "locked" });
+      await handlersByAction.restart(three, member("db-1"), { do: "restart", on: ["db-1"], argument: "locked" });
       deepEqual(ran, []);
     }));
 
@@ -100,7 +108,7 @@ describe("a restart of a galera member", () => {
       const views: Record<string, View | undefined> = running("db-1", "db-2", "db-3");
       const { three, ran, at } = guests(views);
       const step = { do: "restart" as const, on: ["db-2", "db-3"] };
-      const both = Promise.all(step.on.map((name) => handlers.restart(three, member(name), step)));
+      const both = Promise.all(step.on.map((name) => handlersByAction.restart(three, member(name), step)));
       while (at(start) < 0) await sleep(10);
       deepEqual(
         ran
@@ -124,7 +132,7 @@ describe("a restart of a galera member", () => {
         unit: "ActiveState=failed\nResult=exit-code\nNRestarts=0",
       });
       const step = { do: "restart" as const, on: ["db-2", "db-3"] };
-      const ends = await Promise.allSettled(step.on.map((name) => handlers.restart(three, member(name), step)));
+      const ends = await Promise.allSettled(step.on.map((name) => handlersByAction.restart(three, member(name), step)));
       const reasons = ends.map((end) => String((end as PromiseRejectedResult).reason)).sort();
       match(reasons[0]!, /MariaDB failed to start on db-[23]/);
       match(reasons[1]!, /cannot continue with db-[23], because a member before it failed to come back/);
@@ -139,7 +147,7 @@ describe("a restart of a galera member", () => {
         "db-3": synced(3, { cached: 21 }),
       };
       const { three, ran, at } = guests(views);
-      await Promise.all([handlers.restart(three, member("db-2")), comesBack(views, at)]);
+      await Promise.all([handlersByAction.restart(three, member("db-2")), comesBack(views, at)]);
       ok(
         ran.includes(
           "db-2 says the other members cache the last 39 writes. Within that limit, this member needs no full state transfer",
@@ -156,7 +164,7 @@ describe("a restart of a galera member", () => {
         "db-3": synced(3, { cached: 50 }),
       };
       const { three, ran, at } = guests(views);
-      await Promise.all([handlers.restart(three, member("db-2")), comesBack(views, at)]);
+      await Promise.all([handlersByAction.restart(three, member("db-2")), comesBack(views, at)]);
       ok(
         ran.includes(
           "db-2 says the other members have no cached writes, so this member will need a full state transfer",
@@ -169,7 +177,7 @@ describe("a restart of a galera member", () => {
     fast(async () => {
       const views: Record<string, View | undefined> = running("db-1", "db-2", "db-3");
       const { three, ran, at } = guests(views, { forgetful: ["db-3"] });
-      await Promise.all([handlers.restart(three, member("db-2")), comesBack(views, at)]);
+      await Promise.all([handlersByAction.restart(three, member("db-2")), comesBack(views, at)]);
       const said = at(
         "db-2 says cannot check whether the other members cache the writes that this member will miss: db-3: `mariadb",
       );
@@ -191,7 +199,7 @@ describe("a restart of a galera member", () => {
     it(`stops nothing while ${what}`, () =>
       fast(async () => {
         const { three, ran } = guests(views);
-        await rejects(handlers.restart(three, member("db-2")), {
+        await rejects(handlersByAction.restart(three, member("db-2")), {
           name: "TimedOut",
           message: /waited 3[01]0 s for db-\d, db-\d, db-\d to be Synced in one cluster/,
         });
@@ -204,7 +212,7 @@ describe("a restart of a galera member", () => {
   it("is skipped if an unresponsive member responds again and applies its settings", () =>
     fast(async () => {
       const { three, ran } = guests({ "db-1": synced(3), "db-2": synced(3), "db-3": undefined }, { mute: ["db-3"] });
-      await handlers.restart({ ...three, authority: await newAuthority("db") }, member("db-2"), {
+      await handlersByAction.restart({ ...three, authority: await newAuthority("db") }, member("db-2"), {
         do: "restart",
         on: ["db-2"],
         argument: "silent",
@@ -220,7 +228,7 @@ describe("a restart of a galera member", () => {
     fast(async () => {
       const views: Record<string, View | undefined> = { "db-1": synced(3), "db-2": synced(3), "db-3": undefined };
       const { three, ran, at } = guests(views, { mute: ["db-3"], deaf: true });
-      const restarted = handlers.restart({ ...three, authority: await newAuthority("db") }, member("db-2"), {
+      const restarted = handlersByAction.restart({ ...three, authority: await newAuthority("db") }, member("db-2"), {
         do: "restart",
         on: ["db-2"],
         argument: "silent",
@@ -238,7 +246,11 @@ describe("a restart of a galera member", () => {
     fast(async () => {
       const views: Record<string, View | undefined> = { "db-1": synced(3), "db-2": undefined, "db-3": undefined };
       const { three, ran, at } = guests(views, { mute: ["db-2", "db-3"] });
-      const restarted = handlers.restart(three, member("db-2"), { do: "restart", on: ["db-2"], argument: "silent" });
+      const restarted = handlersByAction.restart(three, member("db-2"), {
+        do: "restart",
+        on: ["db-2"],
+        argument: "silent",
+      });
       while (at(start) < 0) await sleep(10);
       Object.assign(views, { "db-1": synced(3), "db-2": synced(3) });
       await restarted;
@@ -249,7 +261,11 @@ describe("a restart of a galera member", () => {
     fast(async () => {
       const views: Record<string, View | undefined> = {};
       const { three, ran, at } = guests(views, { mute: ["db-1", "db-2", "db-3"] });
-      const restarted = handlers.restart(three, member("db-2"), { do: "restart", on: ["db-2"], argument: "silent" });
+      const restarted = handlersByAction.restart(three, member("db-2"), {
+        do: "restart",
+        on: ["db-2"],
+        argument: "silent",
+      });
       while (at(start) < 0) await sleep(10);
       views["db-2"] = synced(3);
       await restarted;
@@ -272,7 +288,7 @@ describe("a restart of a galera member", () => {
         return { ...now, run };
       };
       const resize = async () => void boots++;
-      await handlers.resize({ ...three, guest, resize }, member("db-2"), { do: "resize", on: ["db-2"] });
+      await handlersByAction.resize({ ...three, guest, resize }, member("db-2"), { do: "resize", on: ["db-2"] });
       deepEqual([boots, at(stop) < at(start)], [1, true], ran.join("\n"));
     }));
 
@@ -285,7 +301,7 @@ describe("a restart of a galera member", () => {
         at,
       } = guests(views);
       const alone = { ...rest, spec: { ...spec, members: spec.members.slice(0, 1) } };
-      const restarted = handlers.restart(alone, member("db-1"));
+      const restarted = handlersByAction.restart(alone, member("db-1"));
       while (at("galera_new_cluster") < 0) await sleep(10);
       views["db-1"] = synced(1);
       await restarted;

@@ -1,10 +1,10 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
-import type { Authority } from "../../../../provider/document/inputs";
+import type { CertificateAuthority } from "../../../../provider/document/inputs";
 import { newAuthority } from "../../../../provider/security/certificates";
 import { dataPath, renderOptionsFile } from "../../../../provider/datastores/galera/settings/configuration";
 import { initializeDataScript } from "../../../../provider/datastores/galera/settings/initialization";
 import type { Options } from "../../../../provider/datastores/galera/options";
-import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
+import { handlersByAction } from "../../../../provider/datastores/galera/actions/handlers";
 import { ensureSettingPrerequisites } from "../../../../provider/datastores/galera/actions/settingPrerequisites";
 import { cluster, member } from "../../../support/cluster";
 import { Room } from "./room";
@@ -16,7 +16,7 @@ const made = { "innodb-page-size": "32K", "log-bin": true };
 describe("Galera's settings on a real MariaDB", function () {
   this.timeout(120_000);
   let room: Room;
-  let authority: Authority;
+  let authority: CertificateAuthority;
   before(async function () {
     if (process.getuid!() !== 0) return this.skip();
     [room, authority] = [await Room.open(), await newAuthority("db")];
@@ -26,7 +26,7 @@ describe("Galera's settings on a real MariaDB", function () {
   const configure = async (configuration: Options["configuration"]): Promise<string[]> => {
     const before = room.said.length;
     const one = { ...cluster(["db-1"], { configuration }, async () => room.guest), authority };
-    await handlers.configure(one, member("db-1"));
+    await handlersByAction.configure(one, member("db-1"));
     return room.said.slice(before).filter((line) => !line.includes("MAC address"));
   };
   const has = async (...variables: string[]) =>

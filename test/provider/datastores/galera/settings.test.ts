@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { newAuthority } from "../../../../provider/security/certificates";
 import { galera } from "../../../../provider/datastores/galera";
 import { renderOptionsFile } from "../../../../provider/datastores/galera/settings/configuration";
-import { observe } from "../../../../provider/datastores/galera/observe";
+import { observeMemberStatus } from "../../../../provider/datastores/galera/observe";
 import { changedSettings } from "../../../../provider/datastores/galera/settings/settings";
 import type { Status } from "../../../../provider/datastores/galera/status";
-import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
+import { handlersByAction } from "../../../../provider/datastores/galera/actions/handlers";
 import type { Guest } from "../../../../provider/guest/guest";
 import { fast } from "../../../support/clock";
 import { cluster, member } from "../../../support/cluster";
@@ -102,7 +102,14 @@ async function server(
     },
   };
   const it = clusterOf(wanted, async () => guest);
-  return { configure: () => handlers.configure(it, self), observe: () => observe(it, self), files, told, said, textOf };
+  return {
+    configure: () => handlersByAction.configure(it, self),
+    observe: () => observeMemberStatus(it, self),
+    files,
+    told,
+    said,
+    textOf,
+  };
 }
 
 const settled = (observed: Status) =>

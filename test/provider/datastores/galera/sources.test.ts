@@ -5,7 +5,7 @@ import { join } from "node:path";
 import execa from "execa";
 import { packagesForVersion } from "../../../../provider/datastores/galera/settings/configuration";
 import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
-import { install } from "../../../../provider/datastores/galera/actions/prepare";
+import { installDatabase } from "../../../../provider/datastores/galera/actions/prepare";
 import { cluster, member } from "../../../support/cluster";
 
 /** The packages of one version in MariaDB's repository. Each depends on exactly the same version of the others. */
@@ -81,7 +81,7 @@ describe("galera: package sources that offer several major versions", function (
           return true;
         },
       };
-      await install(
+      await installDatabase(
         cluster(["db-1"], { version }, async () => guest),
         member("db-1"),
       );

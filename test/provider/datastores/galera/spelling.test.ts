@@ -1,5 +1,5 @@
 import { equal } from "node:assert/strict";
-import { baseOptionName, settingLine } from "../../../../provider/datastores/galera/settings/spelling";
+import { optionNameWithoutPrefixes, formatSettingLine } from "../../../../provider/datastores/galera/settings/spelling";
 
 describe("the spelling of a Galera setting", () => {
   for (const [option, value, line] of [
@@ -26,7 +26,7 @@ describe("the spelling of a Galera setting", () => {
     ["query_cache_type", false, 'query_cache_type = "0"'],
     ["loose_server_audit_logging", "ON", 'loose_server_audit_logging = "ON"'],
   ] as const)
-    it(`${option}: ${JSON.stringify(value)} is ${line}`, () => equal(settingLine(option, value), line));
+    it(`${option}: ${JSON.stringify(value)} is ${line}`, () => equal(formatSettingLine(option, value), line));
 
   for (const [option, name] of [
     ["Max-Connections", "max_connections"],
@@ -36,5 +36,5 @@ describe("the spelling of a Galera setting", () => {
     ["loose_skip_name_resolve", "skip_name_resolve"],
     ["skip-log-bin", "log_bin"],
   ] as const)
-    it(`${option} sets ${name}`, () => equal(baseOptionName(option), name));
+    it(`${option} sets ${name}`, () => equal(optionNameWithoutPrefixes(option), name));
 });

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import execa from "execa";
-import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
+import { handlersByAction } from "../../../../provider/datastores/galera/actions/handlers";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { needsRoot } from "../../guest/box";
@@ -19,7 +19,7 @@ describe("galera steps: the effect of a start on the data directory", () => {
     files: Files,
   ): Promise<{ exitCode: number; told: string; left: Files }> {
     const { three, ran } = guests(step === "join" ? running("db-2", "db-3") : {});
-    await fast(() => handlers[step](three, member("db-1"))).catch(() => undefined);
+    await fast(() => handlersByAction[step](three, member("db-1"))).catch(() => undefined);
     const script = ran.find((line) => /galera_new_cluster|systemctl start/.test(line))!.replace(/^db-1 runs /, "");
     const { exitCode, stdout } = await execa(
       "unshare",

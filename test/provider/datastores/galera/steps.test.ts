@@ -1,9 +1,9 @@
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { newAuthority } from "../../../../provider/security/certificates";
-import { closePromiseScript } from "../../../../provider/datastores/galera/recovery/promise";
-import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
-import { transferSyncedCondition } from "../../../../provider/guest/guard";
+import { closeBootstrapVoteScript } from "../../../../provider/datastores/galera/recovery/promise";
+import { handlersByAction } from "../../../../provider/datastores/galera/actions/handlers";
+import { stateTransferFlushedCondition } from "../../../../provider/guest/guard";
 import type { Guest } from "../../../../provider/guest/guest";
 import { fast } from "../../../support/clock";
 import { cluster, member } from "../../../support/cluster";
@@ -14,7 +14,7 @@ describe("galera steps", () => {
     it("guards the server and disables its unattended upgrades before installing the packages", () =>
       fast(async () => {
         const { three, ran, at } = guests({}, { bare: true, unit: "inactive" });
-        await handlers.install(three, member("db-2"));
+        await handlersByAction.install(three, member("db-2"));
         // The guard is how an interrupted installation is detected, so everything else must be written before it.
         const places = [
           "systemctl mask",
@@ -56,7 +56,7 @@ describe("galera steps", () => {
                   ? offered
                   : "1:10.11.19-0+deb12u1\n",
       };
-      return handlers.install(
+      return handlersByAction.install(
         cluster(["db-1"], { version }, async () => guest),
         member("db-1"),
       );
@@ -124,7 +124,7 @@ describe("galera steps", () => {
     const configured = async (views: Record<string, View>, more = {}) => {
       const { three, ...rest } = guests(views, more);
       const authority = await newAuthority("db");
-      return { done: () => handlers.configure({ ...three, authority }, member("db-2")), ...rest };
+      return { done: () => handlersByAction.configure({ ...three, authority }, member("db-2")), ...rest };
     };
 
     it("reloads the certificates of a running server before writing the options file", () =>
@@ -157,14 +157,14 @@ describe("galera steps", () => {
     it("passes its gate while another member is still in a transfer that an interrupted run started", () =>
       fast(async () => {
         const { three } = guests({ "db-1": synced(3), "db-2": synced(3) });
-        await handlers.join(three, member("db-2"));
+        await handlersByAction.join(three, member("db-2"));
       }));
 
     it("proceeds if the only other running member is a donor", () =>
       fast(async () => {
         const views: Record<string, View> = { "db-1": { state: "Donor/Desynced", size: 2 }, "db-2": synced(2) };
         const { three, ran } = guests(views);
-        const joined = handlers.join(three, member("db-2"));
+        const joined = handlersByAction.join(three, member("db-2"));
         setTimeout(() => {
           views["db-1"] = synced(2);
         }, 300);
@@ -175,7 +175,7 @@ describe("galera steps", () => {
     it("proceeds if only leaving members are running", () =>
       fast(async () => {
         const { three, ran } = guests(running("db-2", "db-3"), { leaving: ["db-3"] });
-        await handlers.join(three, member("db-2"));
+        await handlersByAction.join(three, member("db-2"));
         match(
           ran.join("\n"),
           /MYSQLD_OPTS=--wsrep-sst-donor=db-3, --wsrep-cluster-address=gcomm:\/\/198\.18\.0\.13'\n/,
@@ -185,7 +185,7 @@ describe("galera steps", () => {
     it("is refused if no cluster is running, because it could start a new one", () =>
       fast(async () => {
         const { three, ran } = guests({ "db-1": synced(1, { primary: false }) });
-        await rejects(handlers.join(three, member("db-2")), {
+        await rejects(handlersByAction.join(three, member("db-2")), {
           name: "Refused",
           message: /cannot join a member while the cluster is not running/,
         });
@@ -197,7 +197,7 @@ describe("galera steps", () => {
         const { three, at } = guests(running("db-1", "db-2", "db-3"), {
           marks: { "db-2": { hasHadData: true, left: true } },
         });
-        await handlers.join(three, member("db-2"));
+        await handlersByAction.join(three, member("db-2"));
         const marked = at('db-2 marked {"hasHadData":true,"left":false}');
         ok(marked >= 0 && marked < at("systemctl start --no-block mariadb"));
       }));
@@ -207,13 +207,13 @@ describe("galera steps", () => {
         const held = (seqno: number) =>
           guests(running("db-1", "db-3"), { files: `tablespace=yes\nuuid=A\nseqno=${seqno}\n` });
         const { three, ran } = held(51);
-        await rejects(handlers.join(three, member("db-2")), {
+        await rejects(handlersByAction.join(three, member("db-2")), {
           name: "Refused",
           message: /cannot join a member that has newer writes.*the cluster was bootstrapped without db-2/s,
         });
         deepEqual(ran, []);
         const older = held(50);
-        const joined = handlers.join(older.three, member("db-2"));
+        const joined = handlersByAction.join(older.three, member("db-2"));
         joined.catch(() => undefined);
         while (older.at("systemctl start --no-block mariadb") < 0) await sleep(10);
       }));
@@ -224,8 +224,8 @@ describe("galera steps", () => {
           { ...running("db-1", "db-3"), "db-2": synced(0, { state: "Inconsistent", primary: false }) },
           { marks: { "db-2": { hasHadData: true, left: false } } },
         );
-        await handlers.stop(three, member("db-2"));
-        const joined = handlers.join(three, member("db-2"));
+        await handlersByAction.stop(three, member("db-2"));
+        const joined = handlersByAction.join(three, member("db-2"));
         joined.catch(() => undefined);
         while (at("systemctl start --no-block mariadb") < 0) await sleep(10);
         const places = [
@@ -244,11 +244,11 @@ describe("galera steps", () => {
     it("removes the Galera state after a power loss during a transfer, to force a full state transfer", () =>
       fast(async () => {
         const { three, ran } = guests(running("db-1", "db-2", "db-3"));
-        await handlers.join(three, member("db-2"));
+        await handlersByAction.join(three, member("db-2"));
         const begun = ran.find((line) => line.includes("systemctl start"))!;
         ok(
           begun.includes(
-            `inactive|failed) ${transferSyncedCondition("/var/lib/datastore/mysql/ibdata1", "/var/lib/datastore")} || rm -f /var/lib/datastore/mysql/grastate.dat;; esac\n`,
+            `inactive|failed) ${stateTransferFlushedCondition("/var/lib/datastore/mysql/ibdata1", "/var/lib/datastore")} || rm -f /var/lib/datastore/mysql/grastate.dat;; esac\n`,
           ),
           begun,
         );
@@ -278,7 +278,7 @@ describe("galera steps", () => {
             { ...running("db-1", "db-3") },
             { files: "cut\n", unreadable, marks: { "db-2": { hasHadData: true, left: false } } },
           );
-          const joined = handlers.join(three, member("db-2"));
+          const joined = handlersByAction.join(three, member("db-2"));
           joined.catch(() => undefined);
           while (!ran.some((line) => line.includes("systemctl start"))) await sleep(10);
           deepEqual(
@@ -296,7 +296,7 @@ describe("galera steps", () => {
           unreadable: true,
           marks: { "db-2": { hasHadData: true, left: false } },
         });
-        const joined = handlers.join(three, member("db-2"));
+        const joined = handlersByAction.join(three, member("db-2"));
         while (at("systemctl start") < 0) await sleep(10);
         Object.assign(views, running("db-1", "db-2", "db-3"));
         await joined;
@@ -313,7 +313,7 @@ describe("galera steps", () => {
         const { three, at } = guests(running("db-1", "db-2", "db-3"), {
           marks: { "db-2": { hasHadData: true, left: false } },
         });
-        await handlers.join(three, member("db-2"));
+        await handlersByAction.join(three, member("db-2"));
         equal(at("marked"), -1);
       }));
 
@@ -329,7 +329,7 @@ describe("galera steps", () => {
             ),
             "db-4": synced(4),
           });
-          await handlers.join(
+          await handlersByAction.join(
             { ...three, spec: { ...three.spec, members: [...three.spec.members, member("db-4")] } },
             member("db-4"),
           );
@@ -356,7 +356,7 @@ describe("galera steps", () => {
       fast(async () => {
         const views: Record<string, View | undefined> = running("db-1", "db-3");
         const { three } = guests(views, { traffic: during(6), unit: "ActiveState=activating" });
-        const joined = handlers.join(three, member("db-2"));
+        const joined = handlersByAction.join(three, member("db-2"));
         const began = Date.now();
         joined.catch(() => undefined);
         while (Date.now() - began < 6 * hour) await sleep(60_000);
@@ -371,7 +371,7 @@ describe("galera steps", () => {
           unit: "ActiveState=activating",
           busy: { "db-3": "2000\t0\tupdate shop.big set b = 'very secret'\n" },
         });
-        await rejects(handlers.join(three, member("db-2")), {
+        await rejects(handlersByAction.join(three, member("db-2")), {
           name: "TimedOut",
           message:
             /^waited 5[34]\d\d s for .*; last seen: db-1 .*; db-2 is not responding yet; db-3 has been applying `update shop\.big` for 2000 s, .*, 439\d\d\d MiB of disk I\/O, .*with no progress for 1800 s$/,
@@ -386,7 +386,7 @@ describe("galera steps", () => {
         given: "InnoDB: Error number 24 means 'Too many open files'\n",
       });
       await rejects(
-        handlers.join(three, member("db-2")),
+        handlersByAction.join(three, member("db-2")),
         /MariaDB failed to start on db-2: .*\. The donor db-1 logged: InnoDB: Error number 24 means 'Too many open files'\. Way forward: change `restartTrigger`/,
       );
       for (const donor of ["db-1", "db-3"])
@@ -401,7 +401,7 @@ describe("galera steps", () => {
       (running: Record<string, View>, joining = "db-2") =>
       async () => {
         const { three, ran } = guests({ ...running, [joining]: undefined });
-        handlers
+        handlersByAction
           .join(
             { ...three, spec: { ...three.spec, members: [...Object.keys(running), joining].map(member) } },
             member(joining),
@@ -433,7 +433,7 @@ describe("galera steps", () => {
   });
 
   describe("a bootstrap or recovery", () => {
-    const closesPromise = (line: string) => line.endsWith(closePromiseScript);
+    const closesPromise = (line: string) => line.endsWith(closeBootstrapVoteScript);
     const exceptPromises = (ran: string[]) => ran.filter((line) => !closesPromise(line));
 
     it("first closes the promises of the recovery agents on all members, also on one that is to leave", () =>
@@ -441,7 +441,7 @@ describe("galera steps", () => {
         const views: Record<string, View | undefined> = {};
         const { three, ran } = guests(views, { leaving: ["db-3"] });
         setTimeout(() => (views["db-2"] = synced(1)), 200);
-        await handlers.recover(three, member("db-2"));
+        await handlersByAction.recover(three, member("db-2"));
         deepEqual(
           ran.map((line) => (closesPromise(line) ? line.split(" ")[0] : "start")),
           ["db-1", "db-2", "db-3", "start"],
@@ -452,7 +452,7 @@ describe("galera steps", () => {
       it(`is refused when a server runs on any member: ${step}`, () =>
         fast(async () => {
           const { three, ran } = guests({ "db-3": { state: "Initialized", size: 0, primary: false } });
-          await rejects(handlers[step](three, member("db-1")), {
+          await rejects(handlersByAction[step](three, member("db-1")), {
             name: "Refused",
             message: /MariaDB on db-3 is active/,
           });
@@ -465,7 +465,7 @@ describe("galera steps", () => {
             { "db-3": { state: "Initialized", size: 0, primary: false } },
             { leaving: ["db-3"] },
           );
-          await rejects(handlers[step](three, member("db-1")), {
+          await rejects(handlersByAction[step](three, member("db-1")), {
             name: "Refused",
             message: /MariaDB on db-3 is active/,
           });
@@ -486,7 +486,7 @@ describe("galera steps", () => {
           };
           return { ...each, run };
         };
-        await rejects(handlers.recover({ ...three, guest }, member("db-1")), {
+        await rejects(handlersByAction.recover({ ...three, guest }, member("db-1")), {
           name: "Refused",
           message: /cannot bootstrap a cluster while a member is up.*MariaDB on db-3 is active/,
         });
@@ -497,7 +497,7 @@ describe("galera steps", () => {
       fast(async () => {
         const views: Record<string, View | undefined> = {};
         const { three, ran } = guests(views);
-        const recovered = handlers.recover(three, member("db-2"));
+        const recovered = handlersByAction.recover(three, member("db-2"));
         setTimeout(() => {
           views["db-2"] = synced(1);
         }, 200);
@@ -522,7 +522,7 @@ describe("galera steps", () => {
             "db-3": { hasHadData: true, left: false },
           },
         });
-        const recovered = handlers.recover(three, member("db-2"), {
+        const recovered = handlersByAction.recover(three, member("db-2"), {
           do: "recover",
           on: ["db-2"],
           argument: JSON.stringify(over),
@@ -545,7 +545,7 @@ describe("galera steps", () => {
         const { three, ran } = guests(views, {
           disk: `TYPE=xfs\nUUID=c0ffee\nmounted=no\nfiles=2\nmarker=${JSON.stringify({ project: "shop", stack: "test", cluster: "db", member: "db-1", hasHadData: true, left: false })}\n---\n`,
         });
-        const recovered = handlers.recover(three, member("db-2"), {
+        const recovered = handlersByAction.recover(three, member("db-2"), {
           do: "recover",
           on: ["db-2"],
           argument: '{"db-1":"A:95"}',
@@ -569,7 +569,7 @@ describe("galera steps", () => {
       it(`keeps the old data on the volume: ${kept}`, () =>
         fast(async () => {
           const { three, ran } = guests({}, { marks: { "db-2": { hasHadData: true, left: true } } });
-          await handlers.clean(three, member("db-2"), { do: "clean", on: ["db-2"], argument: what });
+          await handlersByAction.clean(three, member("db-2"), { do: "clean", on: ["db-2"], argument: what });
           deepEqual(
             [ran.length, ran[0], ran[2]],
             [4, 'db-2 marked {"hasHadData":false,"left":true}', 'db-2 marked {"hasHadData":false,"left":false}'],
@@ -594,7 +594,7 @@ describe("galera steps", () => {
       fast(async () => {
         const views: Record<string, View> = { "db-1": synced(3), "db-2": synced(3), "db-3": synced(3) };
         const { three, ran } = guests(views, { leaving: ["db-3"] });
-        const verified = handlers.verify(three, member("db-1"));
+        const verified = handlersByAction.verify(three, member("db-1"));
         await sleep(700);
         deepEqual(ran, []);
         Object.assign(views, { "db-1": synced(2), "db-2": synced(2) });
@@ -607,19 +607,19 @@ describe("galera steps", () => {
         const { three } = guests(running("db-1", "db-2", "db-3"), {
           unit: "ActiveState=active\nResult=success\nNRestarts=4",
         });
-        await handlers.verify(three, member("db-1"));
+        await handlersByAction.verify(three, member("db-1"));
       }));
 
     it("fails immediately if the server is in a restart loop", () =>
       fast(async () => {
         const { three } = guests({}, { unit: "ActiveState=activating\nResult=exit-code\nNRestarts=2" });
-        await rejects(handlers.verify(three, member("db-1")), /MariaDB failed to start on db-1/);
+        await rejects(handlersByAction.verify(three, member("db-1")), /MariaDB failed to start on db-1/);
       }));
 
     it("fails immediately with the journal's message if the unit has failed", () =>
       fast(async () => {
         const { three } = guests({}, { unit: "ActiveState=failed\nResult=exit-code\nNRestarts=0" });
-        await rejects(handlers.verify(three, member("db-1")), {
+        await rejects(handlersByAction.verify(three, member("db-1")), {
           message: "MariaDB failed to start on db-1: not started: /var/lib/datastore is not the data volume",
         });
       }));
@@ -629,7 +629,7 @@ describe("galera steps", () => {
         const journal = "[ERROR] Plugin 'InnoDB' registration as a STORAGE ENGINE failed.\n";
         const { three } = guests({}, { unit: "ActiveState=failed\nResult=exit-code\nNRestarts=0", journal });
         await rejects(
-          handlers.verify(three, member("db-1")),
+          handlersByAction.verify(three, member("db-1")),
           /delete the server and the volume of db-1, then run `pulumi refresh` and `pulumi up`$/,
         );
       }));
@@ -640,7 +640,7 @@ describe("galera steps", () => {
           {},
           { unit: "ActiveState=failed\nResult=exit-code\nNRestarts=0", df: "1063256064 1063256064\n" },
         );
-        await rejects(handlers.verify(three, member("db-1")), {
+        await rejects(handlersByAction.verify(three, member("db-1")), {
           message:
             "MariaDB failed to start on db-1: not started: /var/lib/datastore is not the data volume. Its volume is full: 1014 of 1014 MiB. " +
             "Way forward: find large files with `sudo du -xh --max-depth=2 /var/lib/datastore`. Free some space, then run `pulumi up` again",

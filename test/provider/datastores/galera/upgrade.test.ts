@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
-import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
+import { handlersByAction } from "../../../../provider/datastores/galera/actions/handlers";
 import { recordTableVersionScript } from "../../../../provider/datastores/galera/upgrade/tables";
 import { recordDataVersionScript } from "../../../../provider/guest/guard";
 import type { Step } from "../../../../provider/planning/step";
@@ -21,7 +21,7 @@ describe("galera: a rebuild for another major version", () => {
     step: Step<Action> = { do: "rebuild", on: ["db-2"] },
   ) => {
     const { three, ran } = guests(views, { versions, version: "11.8", ...more });
-    const done = handlers.rebuild(
+    const done = handlersByAction.rebuild(
       { ...three, rebuild: async ({ name }) => void ran.push(`Nova rebuilds ${name}`) },
       member("db-2"),
       step,
@@ -115,7 +115,7 @@ describe("galera: a join among members of several major versions", () => {
       { versions: { ...versions, ...own }, version: "11.8", files: `tablespace=yes\nuuid=${uuid}\nseqno=20\n` },
     );
   const donorsOf = async ({ three, ran, at }: ReturnType<typeof guests>) => {
-    handlers.join(three, member("db-2")).catch(() => undefined);
+    handlersByAction.join(three, member("db-2")).catch(() => undefined);
     while (at("systemctl start") < 0) await sleep(10);
     return /--wsrep-sst-donor=(\S+)/.exec(ran.join("\n"))![1];
   };
@@ -124,8 +124,8 @@ describe("galera: a join among members of several major versions", () => {
     fast(async () => deepEqual(await donorsOf(among({ "db-2": "11.8" }, 20)), "db-1,")));
   it("does not rely on the oldest part of the cache, which Galera does not serve", () =>
     fast(async () => {
-      await rejects(handlers.join(among({ "db-2": "11.8" }, 21).three, member("db-2")), { name: "Refused" });
-      await rejects(handlers.join(among({ "db-2": "11.8" }, 10, 10 + 11 * 128).three, member("db-2")), {
+      await rejects(handlersByAction.join(among({ "db-2": "11.8" }, 21).three, member("db-2")), { name: "Refused" });
+      await rejects(handlersByAction.join(among({ "db-2": "11.8" }, 10, 10 + 11 * 128).three, member("db-2")), {
         name: "Refused",
       });
       equal(await donorsOf(among({ "db-2": "11.8" }, 10, 10 + 10 * 128)), "db-1,");
@@ -135,7 +135,7 @@ describe("galera: a join among members of several major versions", () => {
   it("refuses a full state transfer from a different version", () =>
     fast(async () => {
       const { three, ran } = among({ "db-2": "11.8" }, 30);
-      await rejects(handlers.join(three, member("db-2")), {
+      await rejects(handlersByAction.join(three, member("db-2")), {
         name: "Refused",
         message:
           /cannot do a full state transfer between different major versions.*db-2 has version 11\.8, the other members have 10\.11.*revert `version` and `image`/,
@@ -151,7 +151,7 @@ describe("galera: an upgrade of the system tables", () => {
       version: "11.8",
       ...more,
     });
-    const ended = await handlers.upgrade(three, member("db-2")).then(
+    const ended = await handlersByAction.upgrade(three, member("db-2")).then(
       () => "done",
       (error: Error) => error.message,
     );
@@ -184,7 +184,7 @@ describe("galera: an upgrade of the system tables", () => {
             : each.probe(command, stdin),
       };
     };
-    await handlers.upgrade({ ...three, guest }, member("db-2"));
+    await handlersByAction.upgrade({ ...three, guest }, member("db-2"));
     deepEqual(states, []);
   });
   it("reports a failure with the server's error and the remedy", () =>

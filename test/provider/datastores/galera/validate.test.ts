@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { newAuthority } from "../../../../provider/security/certificates";
 import { parseValidationOutput } from "../../../../provider/datastores/galera/settings/validate";
-import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
+import { handlersByAction } from "../../../../provider/datastores/galera/actions/handlers";
 import type { Guest } from "../../../../provider/guest/guest";
 import { member } from "../../../support/cluster";
 import { of } from "../../../support/document";
@@ -84,7 +84,7 @@ describe("options that MariaDB would not start with", () => {
       log: (line) => said.push(line),
     });
     const spec = { ...of(1, 2), options: { vendor: "mariadb" as const, configuration: { foo: "1" } } };
-    await handlers.configure(
+    await handlersByAction.configure(
       {
         spec,
         leaving: [],

@@ -1,18 +1,18 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
-  versionDefaultsFile,
-  alignVersionDefaults,
+  versionDependentOptionsFile,
+  alignDefaultsAcrossVersions,
 } from "../../../../provider/datastores/galera/upgrade/versionDefaults";
-import { evictionStopHook, printIfEvictedScript } from "../../../../provider/datastores/galera/join/eviction";
-import { reloadCertificatesInMariadb } from "../../../../provider/datastores/galera/settings/providerOptions";
+import { evictionCheckOnStopScript, printIfEvictedScript } from "../../../../provider/datastores/galera/join/eviction";
+import { reloadMariadbCertificatesSql } from "../../../../provider/datastores/galera/settings/providerOptions";
 import { applyDynamicSettings } from "../../../../provider/datastores/galera/settings/settings";
 import { wsrepStatusOf } from "../../../../provider/datastores/galera/sql";
 import {
   repairAndSyncSystemTables,
   offlineUpgradeScript,
   upgradeSystemTables,
-  upgradeTables,
+  upgradeTablesOffline,
 } from "../../../../provider/datastores/galera/upgrade/tables";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster, member } from "../../../support/cluster";
@@ -42,13 +42,13 @@ describe("galera: defaults that all members must share", () => {
         return true;
       },
     });
-    await alignVersionDefaults(
+    await alignDefaultsAcrossVersions(
       cluster(["db-1", "db-2"], {}, async (name) => guest(name)),
       member("db-2"),
       false,
     );
     deepEqual(files, [
-      `db-2 ${versionDefaultsFile}\n[mysqld]\ncharacter_set_collations = ""\ninnodb_snapshot_isolation = "OFF"\n`,
+      `db-2 ${versionDependentOptionsFile}\n[mysqld]\ncharacter_set_collations = ""\ninnodb_snapshot_isolation = "OFF"\n`,
     ]);
   });
 });
@@ -96,7 +96,7 @@ describe("galera: members of two major versions, on real servers", function () {
     await lab.sql(name, "CREATE DATABASE IF NOT EXISTS shop;".repeat(5));
     await lab.stop(name);
     await lab.install(name, "11.8");
-    await alignVersionDefaults(lab.cluster, member(name), false);
+    await alignDefaultsAcrossVersions(lab.cluster, member(name), false);
   };
   const hop = async (name: string) => {
     await install(name);
@@ -154,10 +154,10 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
       settings,
       "[mysqld]\nmax_statement_time = 0.1\nmax_allowed_packet = 1024\ntransaction_read_only = ON\nsql_mode = TRADITIONAL\n",
     );
-    equal(await upgradeTables(db), true);
+    equal(await upgradeTablesOffline(db), true);
     await db.write(settings, "");
     match(await upgradedTo("db-2"), /^11\.8\./);
-    equal(await upgradeTables(db), false);
+    equal(await upgradeTablesOffline(db), false);
     await lab.start("db-2");
     equal(await same("SELECT COUNT(*) FROM shop.large"), "80000\n");
     equal(await same("SELECT * FROM shop.dates"), "1\t0000-00-00\n");
@@ -177,7 +177,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
   it("resume an upgrade after a power loss has damaged the system tables", async () => {
     await tear();
     await lab.guest("db-2").run("rm /var/lib/datastore/mysql/*_upgrade_info");
-    equal(await upgradeTables(lab.guest("db-2")), true);
+    equal(await upgradeTablesOffline(lab.guest("db-2")), true);
     await lab.start("db-2");
     equal(await damaged(), "");
   });
@@ -206,7 +206,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
       await has(
         /cert\.log_conflicts = no;.* evs\.suspect_timeout = PT5S;.* gcs\.fc_limit = 16;.* repl\.max_ws_size = 2147483647;/,
       );
-      await lab.sql(name, reloadCertificatesInMariadb.replace("FLUSH SSL;", ""));
+      await lab.sql(name, reloadMariadbCertificatesSql.replace("FLUSH SSL;", ""));
     }
   });
 
@@ -230,7 +230,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
   });
 
   it("keep the older version's defaults until the last member is upgraded, even across a restart", async () => {
-    await alignVersionDefaults(lab.cluster, member("db-2"), true);
+    await alignDefaultsAcrossVersions(lab.cluster, member("db-2"), true);
     await lab.stop("db-2");
     await lab.start("db-2");
     await hop("db-3");
@@ -239,7 +239,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
   });
 
   it("then get their own version's defaults without a restart, and still agree on all tables", async () => {
-    await Promise.all(members.map((name) => alignVersionDefaults(lab.cluster, member(name), true)));
+    await Promise.all(members.map((name) => alignDefaultsAcrossVersions(lab.cluster, member(name), true)));
     equal(await same(defaults), "\tutf8mb4_uca1400_ai_ci\t1\n");
     for (const name of members) await define(name, `late_${name.slice(-1)}`);
     match(await same(collations), /late_1_converted\tword\tutf8mb4_general_ci/);
@@ -265,7 +265,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
 
   it("mark the evicted member when its unit stops, so that it does not start at boot", async () => {
     const noted = async (name: string) => {
-      await lab.guest(name).run(evictionStopHook(lab.guest(name)).text);
+      await lab.guest(name).run(evictionCheckOnStopScript(lab.guest(name)).text);
       return lab.guest(name).probe(printIfEvictedScript);
     };
     deepEqual(await Promise.all(members.map(noted)), ["differs\n", "", ""]);

@@ -1,8 +1,8 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { withPendingChange } from "../../../../provider/datastores/mongodb/change";
+import { statusWithPendingChange } from "../../../../provider/datastores/mongodb/change";
 import { hostRequirements } from "../../../../provider/datastores/mongodb/requirements";
-import { options as schema, type Options } from "../../../../provider/datastores/mongodb/options";
-import { plan } from "../../../../provider/datastores/mongodb/plan";
+import { optionsSchema as schema, type Options } from "../../../../provider/datastores/mongodb/options";
+import { planClusterChanges } from "../../../../provider/datastores/mongodb/plan";
 import { describeSteps as lines } from "../../../../provider/planning/step";
 import { named, running } from "./model";
 import type { Seen } from "./server";
@@ -13,8 +13,11 @@ const members = named({ shards: 1, members: 1, config: 1, routers: 1 });
 /** Returns the plan after a change of options or password. */
 function planned(wanted: Options, more: object = {}): string[] {
   const change = { members: false, options: { was: options(), wanted }, ...more };
-  const observed = Object.entries(running(members)).map(([name, status]) => [name, withPendingChange(status, change)]);
-  return lines(plan({ members }, Object.fromEntries(observed) as Seen)).slice(0, -1);
+  const observed = Object.entries(running(members)).map(([name, status]) => [
+    name,
+    statusWithPendingChange(status, change),
+  ]);
+  return lines(planClusterChanges({ members }, Object.fromEntries(observed) as Seen)).slice(0, -1);
 }
 
 describe("mongodb: the preview of changed arguments", () => {
@@ -38,7 +41,7 @@ describe("mongodb: the preview of changed arguments", () => {
 
   it("leaves the status of an unreachable member unchanged", () => {
     const unseen = { is: "unreachable", why: "timed out" } as const;
-    equal(withPendingChange(unseen, { members: true }), unseen);
+    equal(statusWithPendingChange(unseen, { members: true }), unseen);
   });
 });
 

@@ -1,4 +1,4 @@
-import { groupOf, hasVolume } from "../../../../provider/datastores/mongodb/roles";
+import { memberGroupNameOf, memberHasDataVolume } from "../../../../provider/datastores/mongodb/roles";
 import { runningMembers, type ShardingState, type RunningStatus } from "../../../../provider/datastores/mongodb/status";
 import { during } from "./interruptions";
 import { after, copied, stop } from "./model";
@@ -42,12 +42,15 @@ const happens: Record<string, Happens> = {
   },
   old: set({ current: false }),
   unconfigured: set({ configured: false }),
-  unsecured: (observed, name) => void (hasVolume(name) && Object.assign(observed[name]!, { secured: false })),
+  unsecured: (observed, name) => void (memberHasDataVolume(name) && Object.assign(observed[name]!, { secured: false })),
   unheld: set({ unheld: true }),
-  unmounted: (observed, name) => void (hasVolume(name) && Object.assign(observed[name]!, { mounted: false })),
+  unmounted: (observed, name) => void (memberHasDataVolume(name) && Object.assign(observed[name]!, { mounted: false })),
   new: set({ hasHadData: false }),
   is: (observed, name, [version, features = version]) =>
-    void Object.assign(observed[name]!, { version, ...(hasVolume(name) && { writtenBy: version, features }) }),
+    void Object.assign(observed[name]!, {
+      version,
+      ...(memberHasDataVolume(name) && { writtenBy: version, features }),
+    }),
   by: (observed, name, [authorities = ""]) =>
     void Object.assign(observed[name]!, { authorities: authorities.split("+") }),
   // Its used and free space, in GiB.
@@ -59,13 +62,13 @@ const happens: Record<string, Happens> = {
   // Its replica set contains an unmanaged host.
   "lets-in": (observed, name, [stranger = ""]) => {
     for (const [other, view] of runningMembers(Object.entries(observed)))
-      if (groupOf(other) === groupOf(name)) view.others = [...view.others, stranger];
+      if (memberGroupNameOf(other) === memberGroupNameOf(name)) view.others = [...view.others, stranger];
   },
   "of-another-set": set({ set: "another" }),
   // Its replica set has a majority, but no primary.
   elects: (observed, name) => {
     for (const [other, view] of runningMembers(Object.entries(observed)))
-      if (groupOf(other) === groupOf(name) && view.state === "primary") view.state = "secondary";
+      if (memberGroupNameOf(other) === memberGroupNameOf(name) && view.state === "primary") view.state = "secondary";
   },
   balancer: (observed, _, [balancer]) => {
     for (const [, view] of runningMembers(Object.entries(observed)))
@@ -78,25 +81,27 @@ const happens: Record<string, Happens> = {
   // A step on it was interrupted: `db-1-4=cut-in:join:2` selects the third possible intermediate state.
   "cut-in": (observed, name, [act = "", index, what]) => {
     Object.assign(observed[name]!, { installed: true, mounted: true, configured: true });
-    const on = what === groupOf(name) || what === "shard" ? membersOf(observed, name) : [name];
+    const on = what === memberGroupNameOf(name) || what === "shard" ? membersOf(observed, name) : [name];
     const middles = during(observed, { do: act, on, ...(what && { argument: what }) }, Object.keys(observed));
     if (!middles[Number(index)]) throw new Error(`${act} has no cut ${index}`);
     return middles[Number(index)];
   },
   // A step on it was done: `db-1-1=did:drain:db-1`.
   did: (observed, name, [act = "", what]) => {
-    const on = what === groupOf(name) || what === "shard" ? membersOf(observed, name) : [name];
+    const on = what === memberGroupNameOf(name) || what === "shard" ? membersOf(observed, name) : [name];
     return after(observed, { do: act, on, ...(what && { argument: what }) }, Object.keys(observed));
   },
 };
 
 const membersOf = (observed: Seen, name: string): string[] =>
-  Object.keys(observed).filter((other) => groupOf(other) === groupOf(name));
+  Object.keys(observed).filter((other) => memberGroupNameOf(other) === memberGroupNameOf(name));
 
 /** Applies an event to one member (`db-1-2=blank`), to a group (`db-1=down`), or to all members (`all=old`). */
 export function happened(observed: Seen, word: string): Seen {
   const [, who = "", act = "", rest] = /^(all|db-[a-z0-9-]+)=([a-z-]+)(?::(.+))?$/.exec(word) ?? [];
-  const names = Object.keys(observed).filter((name) => who === "all" || name === who || groupOf(name) === who);
+  const names = Object.keys(observed).filter(
+    (name) => who === "all" || name === who || memberGroupNameOf(name) === who,
+  );
   const happening = happens[act];
   if (!happening || names.length === 0) throw new Error(`nothing like ${word} happens`);
   return names.reduce((now, name) => {

@@ -1,5 +1,5 @@
-import { groupOf, hasVolume } from "../../../../provider/datastores/mongodb/roles";
-import { isServing, type RunningStatus } from "../../../../provider/datastores/mongodb/status";
+import { memberGroupNameOf, memberHasDataVolume } from "../../../../provider/datastores/mongodb/roles";
+import { isServingClients, type RunningStatus } from "../../../../provider/datastores/mongodb/status";
 import type { Step } from "../../../../provider/planning/step";
 import { after, copied, reshard, stop } from "./model";
 import { reconfigure, stagesOf, stepDown } from "./replication";
@@ -32,8 +32,8 @@ function halfInitiated(observed: Seen, step: Step, wanted: string[]): Seen[] {
 
 /** Returns the states of a leaving member: removed from its set, then marked, but not yet stopped. */
 function halfOut(observed: Seen, name: string, { argument: what }: Step): Seen[] {
-  if (!hasVolume(name)) return [];
-  const group = groupOf(name);
+  if (!memberHasDataVolume(name)) return [];
+  const group = memberGroupNameOf(name);
   return stages(observed, name, [
     ...(what === "shard"
       ? []
@@ -70,7 +70,7 @@ export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
     case "restart":
     case "resize":
     case "rebuild":
-      if (step.argument === "idle" || !isServing(observed[name]!)) return [];
+      if (step.argument === "idle" || !isServingClients(observed[name]!)) return [];
       return stages(observed, name, [(now) => stepDown(now, name)]);
     case "leave":
       return halfOut(observed, name, step);

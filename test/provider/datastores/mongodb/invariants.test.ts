@@ -1,6 +1,6 @@
 import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
-import { hasVolume } from "../../../../provider/datastores/mongodb/roles";
+import { memberHasDataVolume } from "../../../../provider/datastores/mongodb/roles";
 import { proofs } from "../../../support/invariants";
 import { during } from "./interruptions";
 import { after, named, running } from "./model";
@@ -40,9 +40,9 @@ const changes = fc
     const there = Object.entries(from ? running(named(from)) : {}).map(([name, status]) => [
       name,
       // A router has no accounts of its own.
-      { ...status, ...how, ...(!hasVolume(name) && { secured: true }) },
+      { ...status, ...how, ...(!memberHasDataVolume(name) && { secured: true }) },
     ]);
-    const comes = (name: string): Status => (returns && from && hasVolume(name) ? returned(name) : blank);
+    const comes = (name: string): Status => (returns && from && memberHasDataVolume(name) ? returned(name) : blank);
     return {
       members: named(to),
       was: from && named(from),

@@ -1,5 +1,5 @@
 import { deepEqual, rejects } from "node:assert/strict";
-import { initiate, join } from "../../../../provider/datastores/mongodb/join";
+import { initiateReplicaSet, joinReplicaSet } from "../../../../provider/datastores/mongodb/join";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { servers } from "./servers";
@@ -10,7 +10,7 @@ const step = { do: "join" as const, on: ["db-1-3"] };
 describe("mongodb: a member that has lost its data", () => {
   it("loses its vote before it starts, and regains it once it has all data", async () => {
     const { set, done } = servers(lost);
-    await fast(() => join(set, member("db-1-3"), step));
+    await fast(() => joinReplicaSet(set, member("db-1-3"), step));
     deepEqual(done, [
       "votes 1 1 0",
       "start db-1-3",
@@ -23,7 +23,7 @@ describe("mongodb: a member that has lost its data", () => {
   it("is not started while its vote cannot be removed", async () => {
     const { set, done } = servers(lost, { replSetReconfig: "CurrentConfigNotCommittedYet" });
     await rejects(
-      fast(() => join(set, member("db-1-3"), step)),
+      fast(() => joinReplicaSet(set, member("db-1-3"), step)),
       /CurrentConfigNotCommittedYet/,
     );
     deepEqual(done, []);
@@ -32,7 +32,7 @@ describe("mongodb: a member that has lost its data", () => {
   it("does not initiate a second replica set while other members have data", async () => {
     const { set, done } = servers(lost);
     await rejects(
-      initiate(set, member("db-1-3"), step),
+      initiateReplicaSet(set, member("db-1-3"), step),
       /cannot initiate a replica set while another of its members has data/,
     );
     deepEqual(done, []);

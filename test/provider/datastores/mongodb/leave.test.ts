@@ -1,5 +1,5 @@
 import { deepEqual, rejects } from "node:assert/strict";
-import { leave } from "../../../../provider/datastores/mongodb/leave";
+import { removeAndStopMember } from "../../../../provider/datastores/mongodb/leave";
 import { CommandFailed } from "../../../../provider/errors";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
@@ -7,7 +7,7 @@ import { servers } from "./servers";
 
 const whole = { "db-1-1": "primary", "db-1-2": "secondary", "db-1-3": "secondary" } as const;
 const primaryLeaves = ({ set }: ReturnType<typeof servers>) =>
-  fast(() => leave(set, member("db-1-1"), { do: "leave", on: ["db-1-1"] }));
+  fast(() => removeAndStopMember(set, member("db-1-1"), { do: "leave", on: ["db-1-1"] }));
 
 describe("mongodb: a member of a shard that is removed", () => {
   /** Runs `leave` while the router lists these entries of `config.shards`. */
@@ -19,7 +19,9 @@ describe("mongodb: a member of a shard that is removed", () => {
     const cluster = { ...set, guest, spec: { ...set.spec, members: [member("db-router-1")] } };
     return {
       done,
-      step: fast(() => leave(cluster, member("db-1-1"), { do: "leave", on: ["db-1-1"], argument: "shard" })),
+      step: fast(() =>
+        removeAndStopMember(cluster, member("db-1-1"), { do: "leave", on: ["db-1-1"], argument: "shard" }),
+      ),
     };
   }
 

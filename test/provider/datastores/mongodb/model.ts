@@ -1,6 +1,6 @@
-import { groupOf, hasVolume, roleOf } from "../../../../provider/datastores/mongodb/roles";
+import { memberGroupNameOf, memberHasDataVolume, roleOf } from "../../../../provider/datastores/mongodb/roles";
 import {
-  isServing,
+  isServingClients,
   runningMembers,
   type HostStatus,
   type ShardingState,
@@ -29,16 +29,16 @@ export const named = ({ shards, members, config = 3, routers = 2 }: Size): strin
 
 /** Returns a healthy cluster. */
 export function running(names: string[]): Seen {
-  const shards = [...new Set(names.filter((name) => roleOf(name) === "shard").map(groupOf))];
+  const shards = [...new Set(names.filter((name) => roleOf(name) === "shard").map(memberGroupNameOf))];
   const observed: Seen = Object.fromEntries(
     names.map((name): [string, Status] => [
       name,
-      hasVolume(name)
+      memberHasDataVolume(name)
         ? {
             ...fresh(name),
             state: "secondary",
-            set: `set-of-${groupOf(name)}`,
-            voters: names.filter((each) => groupOf(each) === groupOf(name)),
+            set: `set-of-${memberGroupNameOf(name)}`,
+            voters: names.filter((each) => memberGroupNameOf(each) === memberGroupNameOf(name)),
             ...(roleOf(name) === "config" && {
               sharding: { shards: Object.fromEntries(shards.map((shard) => [shard, "serves"])), balancer: "on" },
             }),
@@ -74,7 +74,7 @@ export function stop(observed: Seen, name: string): void {
   const status = observed[name]!;
   if (status.is === "down") return;
   const was = status.is === "up" ? status : status.was;
-  observed[name] = { is: "down", data: hasVolume(name), ...marksOf(status), ...(was && { was }) };
+  observed[name] = { is: "down", data: memberHasDataVolume(name), ...marksOf(status), ...(was && { was }) };
   settle(observed);
 }
 
@@ -84,8 +84,8 @@ export function start(observed: Seen, name: string): void {
   if (self.is === "up") return;
   const marks = { ...marksOf(self), left: false };
   delete marks.held;
-  if (marks.version !== undefined && hasVolume(name)) marks.writtenBy = marks.version;
-  if (!hasVolume(name)) {
+  if (marks.version !== undefined && memberHasDataVolume(name)) marks.writtenBy = marks.version;
+  if (!memberHasDataVolume(name)) {
     if (!shardingIn(observed)) throw new Error(`${name} waits in vain for the config servers`);
     observed[name] = { ...fresh(name), ...marks };
     return;
@@ -99,9 +99,10 @@ export function start(observed: Seen, name: string): void {
 
 /** Initiates a one-member replica set, and creates its administrator. */
 function initiate(observed: Seen, name: string): void {
-  const group = groupOf(name);
+  const group = memberGroupNameOf(name);
   const used = Object.entries(observed).filter(
-    ([other, status]) => groupOf(other) === group && !(status.is === "down" && !status.data) && !isNew(status),
+    ([other, status]) =>
+      memberGroupNameOf(other) === group && !(status.is === "down" && !status.data) && !isNew(status),
   );
   if (used.length > 0) throw new Error(`${used[0]![0]} is up, unknown, or has data: ${group} is not initiated`);
   if (shardingIn(observed)?.shards[group]) throw new Error(`${group} is a shard already: it is not initiated again`);
@@ -117,21 +118,21 @@ function initiate(observed: Seen, name: string): void {
 const isNew = (status: Status): boolean => status.is === "up" && status.state === "new";
 
 function leave(observed: Seen, name: string, { argument: what }: Step): void {
-  const group = groupOf(name);
+  const group = memberGroupNameOf(name);
   if (what === "shard" && shardingIn(observed)?.shards[group])
     throw new Error(`${group} still has data of the cluster`);
-  if (hasVolume(name) && what !== "shard") {
+  if (memberHasDataVolume(name) && what !== "shard") {
     stepDown(observed, name);
     reconfigure(observed, group, { remove: name });
   }
   stop(observed, name);
-  Object.assign(observed[name]!, hasVolume(name) ? { hasHadData: true, left: true } : {});
+  Object.assign(observed[name]!, memberHasDataVolume(name) ? { hasHadData: true, left: true } : {});
 }
 
 /** Throws if another voter in the same set is unavailable. */
 function expectOthers(observed: Seen, name: string, what: string): void {
   const { voters = [] } = observed[name] as Partial<RunningStatus>;
-  const away = voters.filter((other) => other !== name && !(observed[other] && isServing(observed[other])));
+  const away = voters.filter((other) => other !== name && !(observed[other] && isServingClients(observed[other])));
   if (away.length > 0) throw new Error(`a ${what} of ${name} waits in vain for ${away.join(", ")}`);
 }
 
@@ -155,7 +156,7 @@ function rebuild(observed: Seen, name: string, { argument: what }: Step): void {
   }
   stop(observed, name);
   const self = observed[name] as Down;
-  if (self.version !== undefined && hasVolume(name)) self.writtenBy ??= self.version;
+  if (self.version !== undefined && memberHasDataVolume(name)) self.writtenBy ??= self.version;
   Object.assign(self, { installed: false, mounted: false, configured: false });
   delete self.version;
   delete self.unheld;
@@ -193,7 +194,7 @@ type Act = (observed: Seen, name: string, step: Step) => void;
 const acts: Record<string, Act> = {
   install: (observed, name, { note: words }) => install(observed[name] as HostStatus, words),
   mount: (observed, name) => {
-    if (!hasVolume(name)) throw new Error(`${name} has no volume`);
+    if (!memberHasDataVolume(name)) throw new Error(`${name} has no volume`);
     Object.assign(observed[name]!, { mounted: true });
   },
   configure: (observed, name) =>
@@ -202,23 +203,23 @@ const acts: Record<string, Act> = {
   secure: (observed, name) => {
     if ((observed[name] as RunningStatus).state !== "primary") throw new Error(`${name} is not primary`);
     for (const [other, view] of runningMembers(Object.entries(observed)))
-      if (groupOf(other) === groupOf(name)) view.secured = true;
+      if (memberGroupNameOf(other) === memberGroupNameOf(name)) view.secured = true;
   },
   clean,
   bootstrap: initiate,
   initiate,
   remove: (observed, name, { argument: what = "" }) => {
     if (observed[what]?.is === "up") throw new Error(`${what} is up: it is not taken out`);
-    reconfigure(observed, groupOf(name), { remove: what });
+    reconfigure(observed, memberGroupNameOf(name), { remove: what });
   },
   recover: (observed, name) => {
     const self = observed[name] as RunningStatus;
     if (
       runningMembers(Object.entries(observed)).some(
-        ([other, { state }]) => groupOf(other) === groupOf(name) && state === "primary",
+        ([other, { state }]) => memberGroupNameOf(other) === memberGroupNameOf(name) && state === "primary",
       )
     )
-      throw new Error(`${groupOf(name)} has a primary: it is not forced`);
+      throw new Error(`${memberGroupNameOf(name)} has a primary: it is not forced`);
     const others = [...self.voters, ...self.others].filter((other) => other !== name);
     Object.assign(self, { state: "primary", voters: [name], others });
     settle(observed);
@@ -227,7 +228,7 @@ const acts: Record<string, Act> = {
   add: (observed, name, { argument: what = "" }) => {
     if (
       !runningMembers(Object.entries(observed)).some(
-        ([other, { state }]) => groupOf(other) === what && state === "primary",
+        ([other, { state }]) => memberGroupNameOf(other) === what && state === "primary",
       )
     )
       throw new Error(`${what} has no primary: it is not added`);
@@ -268,10 +269,10 @@ function drain(observed: Seen, { on: all, argument: what = "" }: Step, on: strin
 }
 
 function verify(observed: Seen, wanted: string[], on: string[]): void {
-  const missing = wanted.filter((name) => !isServing(observed[name]!));
+  const missing = wanted.filter((name) => !isServingClients(observed[name]!));
   if (missing.length > 0) throw new Error(`a verification waits in vain for ${missing.join(", ")}`);
   for (const name of on) {
-    if (hasVolume(name)) Object.assign(observed[name]!, { hasHadData: true, left: false });
+    if (memberHasDataVolume(name)) Object.assign(observed[name]!, { hasHadData: true, left: false });
     delete (observed[name] as HostStatus).held;
   }
 }

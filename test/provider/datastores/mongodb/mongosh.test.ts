@@ -3,7 +3,7 @@ import { parseShardingState } from "../../../../provider/datastores/mongodb/cata
 import {
   runReadCommands,
   providerUserLogin,
-  acceptsLogin,
+  serverAcceptsLogin,
   runCommand,
 } from "../../../../provider/datastores/mongodb/mongosh";
 
@@ -34,7 +34,7 @@ describe("mongodb: the shell", () => {
   });
 
   it("does not mistake a missing reply for a wrong password or a cluster without shards", async () => {
-    await rejects(acceptsLogin(guestThatPrints("").guest, providerUserLogin), /no answer within/);
+    await rejects(serverAcceptsLogin(guestThatPrints("").guest, providerUserLogin), /no answer within/);
     const silent = { ok: 0, errmsg: "not now" };
     await rejects(
       async () => parseShardingState([silent, silent, silent]),

@@ -1,8 +1,8 @@
 import { deepEqual, match } from "node:assert/strict";
-import { model as previewModel } from "../../../../provider/datastores/mongodb/model";
-import { plan, type Action } from "../../../../provider/datastores/mongodb/plan";
+import { memberStatusModel as previewModel } from "../../../../provider/datastores/mongodb/model";
+import { planClusterChanges, type Action } from "../../../../provider/datastores/mongodb/plan";
 import { unreachableStatus } from "../../../../provider/member/model";
-import type { Desired } from "../../../../provider/planning/spec";
+import type { DesiredClusterState } from "../../../../provider/planning/spec";
 import { answerOf, goldens } from "../../../support/plans";
 import { happened } from "./happened";
 import { named, running } from "./model";
@@ -57,7 +57,7 @@ function members([size = "", ...others]: string[]): string[] {
 describe("mongodb plan", () => {
   goldens(
     `${__dirname}/plans`,
-    { plan, actions: { handlers: steps } },
+    { plan: planClusterChanges, actions: { handlers: steps } },
     ({ want: spec = [], without = [], seen: observed = [], then = [] }) => {
       const wanted = members(spec).filter((name) => !without.includes(name));
       const there = observed[0] === "nothing" ? {} : running(members(observed));
@@ -67,7 +67,8 @@ describe("mongodb plan", () => {
   );
 });
 
-const answer = (spec: Desired, observed: Seen): string[] => answerOf({ plan }, spec, observed);
+const answer = (spec: DesiredClusterState, observed: Seen): string[] =>
+  answerOf({ plan: planClusterChanges }, spec, observed);
 const cluster = named({ shards: 2, members: 3 });
 const seenAs = (...words: string[]): Seen => words.reduce(happened, running(cluster));
 const recalled = (observed: Seen): Seen => recall(Object.keys(observed), kept(observed));

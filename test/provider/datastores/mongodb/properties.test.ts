@@ -1,13 +1,13 @@
 import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
-import { plan } from "../../../../provider/datastores/mongodb/plan";
-import { groupOf, hasVolume } from "../../../../provider/datastores/mongodb/roles";
-import { isServing, runningMembers } from "../../../../provider/datastores/mongodb/status";
+import { planClusterChanges } from "../../../../provider/datastores/mongodb/plan";
+import { memberGroupNameOf, memberHasDataVolume } from "../../../../provider/datastores/mongodb/roles";
+import { isServingClients, runningMembers } from "../../../../provider/datastores/mongodb/status";
 import { Refused } from "../../../../provider/errors";
-import { approval } from "../../../../provider/datastores/mongodb/approval";
+import { actionApprovalRules } from "../../../../provider/datastores/mongodb/approval";
 import { unapprovedSteps } from "../../../../provider/planning/approval";
 import { describeSteps as lines, type Step } from "../../../../provider/planning/step";
-import type { Desired } from "../../../../provider/planning/spec";
+import type { DesiredClusterState } from "../../../../provider/planning/spec";
 import { during } from "./interruptions";
 import { happened } from "./happened";
 import { after, named, running } from "./model";
@@ -17,7 +17,7 @@ import { scaled } from "../../../support/depth";
 
 const pick = <Each>(from: Each[], at: number): Each => from[at % from.length]!;
 const done = (steps: Step[]): Step[] => steps.filter(({ on }) => on.length > 0);
-const endOf = (spec: Desired, observed: Seen): Seen =>
+const endOf = (spec: DesiredClusterState, observed: Seen): Seen =>
   done(run(spec, observed)).reduce((now, step) => after(now, step, spec.members), observed);
 
 /** Returns every state that can be observed if the plan is interrupted in any step. */
@@ -48,7 +48,9 @@ describe("mongodb plan, at any moment of a change", () => {
   it("gives no vote to a member without data, and takes down at most one member of a set", () =>
     fc.assert(
       fc.property(clusters, fc.nat(), fc.boolean(), ({ members, seen: observed }, who, loses) => {
-        const holders = Object.keys(observed).filter((name) => hasVolume(name) && observed[name]!.is === "up");
+        const holders = Object.keys(observed).filter(
+          (name) => memberHasDataVolume(name) && observed[name]!.is === "up",
+        );
         const lost = pick(holders, who);
         const before = loses ? happened(observed, `${lost}=blank`) : observed;
         // A voter that lost its volume keeps its vote until the first step that could start it.
@@ -62,7 +64,7 @@ describe("mongodb plan, at any moment of a change", () => {
               voters.filter((name) => isEmpty(name, now)),
               [],
             );
-            const away = voters.filter((name) => !isServing(now[name] ?? blank));
+            const away = voters.filter((name) => !isServingClients(now[name] ?? blank));
             ok(away.length <= (loses ? 2 : 1), `${away.join()} of ${voters.join()} are away`);
           }
       }),
@@ -80,7 +82,7 @@ describe("mongodb plan, after a power loss", () => {
           .reduce((now, name) => happened(now, `${name}=down`), cut);
         const begun = run({ members }, dark).filter((step) => ["bootstrap", "initiate"].includes(step.do));
         for (const name of begun.flatMap(({ on }) => on)) {
-          const group = Object.entries(dark).filter(([other]) => groupOf(other) === groupOf(name));
+          const group = Object.entries(dark).filter(([other]) => memberGroupNameOf(other) === memberGroupNameOf(name));
           ok(
             group.every(([, status]) => !("hasHadData" in status) || !status.hasHadData || status.left),
             `${name} is initiated beside data`,
@@ -101,11 +103,15 @@ describe("mongodb plan, when part of the state can only be observed later", () =
         const dark = Object.keys(cut)
           .filter((_, index) => (who >> index) % 2 === 0)
           .reduce((now, name) => happened(now, `${name}=down`), cut);
-        const forecast = plan({ members }, dark);
+        const forecast = planClusterChanges({ members }, dark);
         let now = dark;
-        for (let steps = plan({ members }, now); steps.length > 0; steps = plan({ members }, now)) {
+        for (
+          let steps = planClusterChanges({ members }, now);
+          steps.length > 0;
+          steps = planClusterChanges({ members }, now)
+        ) {
           deepEqual(
-            unapprovedSteps(steps, { steps: forecast, resuming: false }, approval),
+            unapprovedSteps(steps, { steps: forecast, resuming: false }, actionApprovalRules),
             [],
             lines(forecast).join("; "),
           );
@@ -132,7 +138,7 @@ describe("mongodb plan, when the flavor or image changes", () => {
           for (const step of done(steps)) {
             if (step.do === "resize" || step.do === "rebuild") {
               const { do: act, on } = step;
-              deepEqual(new Set(on.map(groupOf)).size, on.length);
+              deepEqual(new Set(on.map(memberGroupNameOf)).size, on.length);
               on.forEach((name) => delete pending[act][name]);
               all[act].push(...on);
             }
@@ -140,10 +146,10 @@ describe("mongodb plan, when the flavor or image changes", () => {
           }
         };
         const spec = () => ({ members, pending, maxUnavailable: most + 1 });
-        const first = plan(spec(), now);
+        const first = planClusterChanges(spec(), now);
         go(first.slice(0, at % (first.length + 1)));
-        for (let round = 0; round < 3; round++) go(plan(spec(), now));
-        deepEqual(plan(spec(), now), []);
+        for (let round = 0; round < 3; round++) go(planClusterChanges(spec(), now));
+        deepEqual(planClusterChanges(spec(), now), []);
         deepEqual(all.resize.sort(), Object.keys(wanted.resize).sort());
         deepEqual(all.rebuild.sort(), Object.keys(wanted.rebuild).sort());
         deepEqual(isWell(members, now), []);
@@ -206,7 +212,7 @@ describe("mongodb plan, after random failures", () => {
     fc.assert(
       fc.property(fc.constantFrom(3, 5, 7), fc.nat(127), (count, which) => {
         const members = named({ shards: 1, members: count });
-        const shard = members.filter((name) => groupOf(name) === "db-1");
+        const shard = members.filter((name) => memberGroupNameOf(name) === "db-1");
         const lost = shard.filter((_, index) => (which >> index) % 2 === 1);
         const observed = [
           ...shard.map((name, index) => `${name}=at:${index}:1`),

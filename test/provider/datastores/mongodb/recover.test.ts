@@ -1,5 +1,5 @@
 import { deepEqual, rejects } from "node:assert/strict";
-import { recover } from "../../../../provider/datastores/mongodb/recover";
+import { forceReplicaSetRecovery } from "../../../../provider/datastores/mongodb/recover";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { servers } from "./servers";
@@ -9,8 +9,8 @@ const step = { do: "recover" as const, on: ["db-1-1"] };
 describe("mongodb: a replica set that is recovered from one member", () => {
   it("has that member as its only voter, and is reconfigured only once if the step is repeated", async () => {
     const { set, done } = servers({ "db-1-1": "secondary", "db-1-2": "down", "db-1-3": "down" });
-    await fast(() => recover(set, member("db-1-1"), step));
-    await fast(() => recover(set, member("db-1-1"), step));
+    await fast(() => forceReplicaSetRecovery(set, member("db-1-1"), step));
+    await fast(() => forceReplicaSetRecovery(set, member("db-1-1"), step));
     deepEqual(done, ["replSetReconfig is forced", "votes 1 0 0"]);
   });
 
@@ -26,7 +26,7 @@ describe("mongodb: a replica set that is recovered from one member", () => {
   for (const [why, { set, done }] of Object.entries(cases))
     it(`is not forced if ${why}`, async () => {
       await rejects(
-        recover(set, member("db-1-1"), step),
+        forceReplicaSetRecovery(set, member("db-1-1"), step),
         /cannot force a recovery, because the replica set has a majority or the chosen member lacks the newest/,
       );
       deepEqual(done, []);

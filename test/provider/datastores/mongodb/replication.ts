@@ -1,17 +1,19 @@
-import { groupOf } from "../../../../provider/datastores/mongodb/roles";
-import { isServing, runningMembers, type RunningStatus } from "../../../../provider/datastores/mongodb/status";
+import { memberGroupNameOf } from "../../../../provider/datastores/mongodb/roles";
+import { isServingClients, runningMembers, type RunningStatus } from "../../../../provider/datastores/mongodb/status";
 import { startEmpty, type Seen } from "./server";
 
 /** Returns the running members of a replica set. */
 const viewsOf = (observed: Seen, group: string): [string, RunningStatus][] =>
-  runningMembers(Object.entries(observed)).filter(([name, view]) => groupOf(name) === group && view.set !== undefined);
+  runningMembers(Object.entries(observed)).filter(
+    ([name, view]) => memberGroupNameOf(name) === group && view.set !== undefined,
+  );
 
 const primaryOf = (observed: Seen, group: string): [string, RunningStatus] | undefined =>
   viewsOf(observed, group).find(([, { state }]) => state === "primary");
 
 /** Makes each set agree on its members, and elect a primary if a majority of its voters are up. */
 export function settle(observed: Seen): void {
-  for (const group of new Set(Object.keys(observed).map(groupOf))) {
+  for (const group of new Set(Object.keys(observed).map(memberGroupNameOf))) {
     const views = viewsOf(observed, group);
     const teller = primaryOf(observed, group) ?? views.find(([, { state }]) => state !== "removed");
     if (!teller) continue;
@@ -26,7 +28,7 @@ export function settle(observed: Seen): void {
 
 function elect(views: [string, RunningStatus][], first: string): void {
   const { voters, others } = views.find(([name]) => name === first)![1];
-  const able = views.filter(([name, view]) => voters.includes(name) && isServing(view));
+  const able = views.filter(([name, view]) => voters.includes(name) && isServingClients(view));
   const leader = able.find(([, { state }]) => state === "primary") ?? able[0];
   for (const [, view] of able) {
     view.state = "secondary";
@@ -54,10 +56,13 @@ export function reconfigure(observed: Seen, group: string, change: Change): void
   if (votes.length > 1) throw new Error(`${group} changes only one vote at a time, not ${votes.join(", ")}`);
   if (next.voters.length > 7) throw new Error(`${group} has seven votes at most`);
   const [vote] = votes;
-  if (vote !== undefined && next.voters.includes(vote) && !isServing(observed[vote]!))
+  if (vote !== undefined && next.voters.includes(vote) && !isServingClients(observed[vote]!))
     throw new Error(`${vote} has not all data: it gets no vote`);
   for (const all of [voters, next.voters])
-    if (all.filter((name) => isServing(observed[name] ?? { is: "unreachable", why: "" })).length <= all.length / 2)
+    if (
+      all.filter((name) => isServingClients(observed[name] ?? { is: "unreachable", why: "" })).length <=
+      all.length / 2
+    )
       throw new Error(`${group} waits in vain for most of ${all.join(", ")}`);
   Object.assign(primary[1], next);
   settle(observed);
@@ -76,8 +81,8 @@ function changed({ voters, others }: Config, change: Change): Config {
 export function stepDown(observed: Seen, name: string): void {
   const self = observed[name]!;
   if (self.is !== "up" || self.state !== "primary" || self.voters.length === 1) return;
-  const heir = viewsOf(observed, groupOf(name)).find(
-    ([other, view]) => other !== name && self.voters.includes(other) && isServing(view),
+  const heir = viewsOf(observed, memberGroupNameOf(name)).find(
+    ([other, view]) => other !== name && self.voters.includes(other) && isServingClients(view),
   );
   if (!heir) throw new Error(`${name} does not step down: nobody could take over`);
   self.state = "secondary";
@@ -87,7 +92,7 @@ export function stepDown(observed: Seen, name: string): void {
 
 /** Returns the stages of a join. A voter that lost its data first loses its vote. */
 export function stagesOf(observed: Seen, name: string): ((observed: Seen) => void)[] {
-  const group = groupOf(name);
+  const group = memberGroupNameOf(name);
   const primary = primaryOf(observed, group);
   if (!primary) throw new Error(`${group} has no primary: ${name} does not join`);
   const [, { set, voters, others, sharding }] = primary;
@@ -97,7 +102,7 @@ export function stagesOf(observed: Seen, name: string): ((observed: Seen) => voi
     (now) => {
       if (![...voters, ...others].includes(name)) reconfigure(now, group, { add: name });
       const self = now[name] as RunningStatus;
-      if (!isServing(self)) Object.assign(self, { state: "syncing", set });
+      if (!isServingClients(self)) Object.assign(self, { state: "syncing", set });
       settle(now);
     },
     (now) => {

@@ -1,4 +1,4 @@
-import { hasVolume } from "../../../../provider/datastores/mongodb/roles";
+import { memberHasDataVolume } from "../../../../provider/datastores/mongodb/roles";
 import type { HostStatus, Status as Shown, RunningStatus } from "../../../../provider/datastores/mongodb/status";
 
 /** A member's status. While its server is down, `was` holds the state that is stored on its volume. */
@@ -20,14 +20,14 @@ export const blank: Status = {
 /** A server that has just been started, without data. */
 export const fresh = (name: string): RunningStatus => ({
   is: "up",
-  state: hasVolume(name) ? "new" : "routes",
+  state: memberHasDataVolume(name) ? "new" : "routes",
   voters: [],
   others: [],
   secured: true,
   current: true,
   ...prepared,
   // A router has no volume to hold these markers.
-  ...(!hasVolume(name) && { mounted: false, hasHadData: false }),
+  ...(!memberHasDataVolume(name) && { mounted: false, hasHadData: false }),
 });
 
 /** Returns the state on a member's volume and root disk, whether or not it is running. */

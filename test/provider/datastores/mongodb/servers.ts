@@ -1,5 +1,5 @@
 import { hostAndPortOf, type MongoDbContext } from "../../../../provider/datastores/mongodb/configuration";
-import { options } from "../../../../provider/datastores/mongodb/options";
+import { optionsSchema } from "../../../../provider/datastores/mongodb/options";
 import type { ReplicaSetConfigMember } from "../../../../provider/datastores/mongodb/replication";
 import type { Command, MongoshRequest } from "../../../../provider/datastores/mongodb/mongosh";
 import { cluster, member } from "../../../support/cluster";
@@ -80,6 +80,6 @@ export function servers(first: Record<string, State>, refused: Record<string, st
     write: async (_: string, text: string) => done.push(`mark ${name} ${/"hasHadData".*[^}\n]/.exec(text)?.[0]}`) > 0,
   });
   const { spec, ...rest } = cluster(shard, {}, guest);
-  const set: MongoDbContext = { ...rest, spec: { ...spec, options: options.parse({}) } };
+  const set: MongoDbContext = { ...rest, spec: { ...spec, options: optionsSchema.parse({}) } };
   return { set, done };
 }

@@ -1,24 +1,24 @@
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import {
   describeSettingChanges,
-  configHeader,
-  needsNoRestart,
+  renderConfigHeader,
+  canApplySettingsLive,
   renderConfigFile,
   serverSettings,
-  clientUserLine,
+  defaultUserAclLine,
   aclUsers,
-  withClientUser,
-  withoutClientUser,
+  replaceDefaultUserAclLine,
+  removeDefaultUserAclLine,
 } from "../../../../provider/datastores/redis/settings/configuration";
 import {
   hostRequirements,
   parseMemorySize,
   lowMemoryWarning,
 } from "../../../../provider/datastores/redis/requirements";
-import { options, type Options } from "../../../../provider/datastores/redis/options";
+import { optionsSchema, type Options } from "../../../../provider/datastores/redis/options";
 import { parseOrThrow } from "../../../../provider/document/inputs";
 
-const wanted = (value: object = {}): Options => parseOrThrow(options, { vendor: "redis", ...value }, "options");
+const wanted = (value: object = {}): Options => parseOrThrow(optionsSchema, { vendor: "redis", ...value }, "options");
 const authority = {
   key: "-----BEGIN PRIVATE KEY-----\nof nobody\n",
   certificate: "-----BEGIN CERTIFICATE-----\nof nobody\n",
@@ -87,11 +87,11 @@ describe("a Redis member's configuration", () => {
   });
 
   it("can have its client user replaced or removed without changing the rest", () => {
-    const lines = clientUserLine(["another-password"]);
-    equal(withClientUser(text(), lines), text({}, ["another-password"]));
-    equal(withoutClientUser(text()), withoutClientUser(text({}, ["another-password"])));
-    doesNotMatch(withoutClientUser(text()), /^user default /m);
-    match(withoutClientUser(text()), /^masteruser "replica"$/m);
+    const lines = defaultUserAclLine(["another-password"]);
+    equal(replaceDefaultUserAclLine(text(), lines), text({}, ["another-password"]));
+    equal(removeDefaultUserAclLine(text()), removeDefaultUserAclLine(text({}, ["another-password"])));
+    doesNotMatch(removeDefaultUserAclLine(text()), /^user default /m);
+    match(removeDefaultUserAclLine(text()), /^masteruser "replica"$/m);
   });
 
   it("derives different internal passwords from a different CA", () =>
@@ -135,7 +135,7 @@ describe("a Redis member's configuration", () => {
   });
 
   it("records in its header the settings that require a restart", () => {
-    const started = configHeader(wanted({ configuration: { "io-threads": "2", maxclients: "500" } }));
+    const started = renderConfigHeader(wanted({ configuration: { "io-threads": "2", maxclients: "500" } }));
     for (const [change, current] of [
       [{ "io-threads": "2", maxclients: "500" }, true],
       [{ maxclients: "600", "io-threads": "2" }, true],
@@ -145,9 +145,9 @@ describe("a Redis member's configuration", () => {
       // A server reverts to its default only at startup.
       [{ "io-threads": "2" }, false],
     ] as const)
-      equal(needsNoRestart(wanted({ configuration: change }), started), current, JSON.stringify(change));
-    equal(needsNoRestart(wanted(), ""), false);
-    equal(needsNoRestart(wanted(), configHeader(wanted())), true);
+      equal(canApplySettingsLive(wanted({ configuration: change }), started), current, JSON.stringify(change));
+    equal(canApplySettingsLive(wanted(), ""), false);
+    equal(canApplySettingsLive(wanted(), renderConfigHeader(wanted())), true);
   });
 
   it("reports whether each changed setting applies live or at a restart", () => {
@@ -165,18 +165,18 @@ describe("a Redis member's configuration", () => {
   });
 
   it("requires a restart for a changed upgradeTrigger, but not for an empty one", () => {
-    const started = configHeader(wanted());
-    equal(needsNoRestart(wanted({ upgradeTrigger: "" }), started), true);
-    equal(needsNoRestart(wanted({ upgradeTrigger: "today" }), started), false);
+    const started = renderConfigHeader(wanted());
+    equal(canApplySettingsLive(wanted({ upgradeTrigger: "" }), started), true);
+    equal(canApplySettingsLive(wanted({ upgradeTrigger: "today" }), started), false);
   });
 
   it("requires a restart for a changed restartTrigger, without revealing its value", () => {
-    const started = configHeader(wanted({ restartTrigger: "because" }));
+    const started = renderConfigHeader(wanted({ restartTrigger: "because" }));
     deepEqual(
       [
-        needsNoRestart(wanted({ restartTrigger: "because" }), started),
-        needsNoRestart(wanted({ restartTrigger: "again" }), started),
-        needsNoRestart(wanted(), started),
+        canApplySettingsLive(wanted({ restartTrigger: "because" }), started),
+        canApplySettingsLive(wanted({ restartTrigger: "again" }), started),
+        canApplySettingsLive(wanted(), started),
       ],
       [true, false, false],
     );

@@ -2,7 +2,7 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import execa from "execa";
-import { crashHookScript, printJournalScript } from "../../../../provider/datastores/redis/persistence/crashHook";
+import { crashHookScript, journalTailCommand } from "../../../../provider/datastores/redis/persistence/crashHook";
 import { canHaveLab, Lab, programOf, until, type Build } from "./lab";
 import { keyIn } from "./moving";
 import { variants } from "../../../support/depth";
@@ -21,7 +21,7 @@ describe("a Redis primary that crashes", function () {
       mode: 0o755,
     });
     const text = crashHookScript(of, "every-second").replace(
-      printJournalScript(of),
+      journalTailCommand(of),
       `cat ${join(lab.folder, name, "log")}`,
     );
     return (

@@ -3,8 +3,8 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
-import { dataPath, nodesFile, configFile } from "../../../../provider/datastores/redis/settings/configuration";
-import { crashHookScript, printJournalScript } from "../../../../provider/datastores/redis/persistence/crashHook";
+import { dataPath, nodesConfFile, configFile } from "../../../../provider/datastores/redis/settings/configuration";
+import { crashHookScript, journalTailCommand } from "../../../../provider/datastores/redis/persistence/crashHook";
 import type { Options } from "../../../../provider/datastores/redis/options";
 
 const [own, other] = ["a".repeat(40), "b".repeat(40)];
@@ -15,7 +15,7 @@ const unit = "redis-server";
 /** Returns the crash hook with local paths, and with a file in place of the journal. */
 const placed = (persistence: Options["persistence"], data: string, options: string, journal: string) =>
   crashHookScript(unit, persistence)
-    .replace(printJournalScript(unit), `cat ${journal}`)
+    .replace(journalTailCommand(unit), `cat ${journal}`)
     .replaceAll(dataPath, data)
     .replaceAll(configFile, options);
 
@@ -59,7 +59,7 @@ describe("a Redis server that starts after a crash", () => {
   };
   const ended = (how: string) =>
     run("snapshots", ["stopped"], { SERVICE_RESULT: how, EXIT_CODE: how === "success" ? "exited" : "killed" });
-  const knows = (nodes: string) => writeFileSync(join(folder, "data", nodesFile), nodes);
+  const knows = (nodes: string) => writeFileSync(join(folder, "data", nodesConfFile), nodes);
 
   it("waits as a primary for a failover to a replica that has more data than its last snapshot", async () => {
     knows(primary + replica);
@@ -187,7 +187,7 @@ describe("a Redis server that starts after a crash", () => {
       equal(await run("every-second"), 0);
       equal(existsSync(join(folder, "data")), false);
       const [aside = ""] = readdirSync(folder).filter((name) => name.startsWith("data.outdated-"));
-      equal(existsSync(join(folder, aside, nodesFile)), true);
+      equal(existsSync(join(folder, aside, nodesConfFile)), true);
       rmSync(join(folder, aside), { recursive: true });
     }
   });

@@ -1,7 +1,7 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import {
   createFailedSyncCounter,
-  isFirstRewritePending,
+  isFirstAofRewritePending,
   describeSyncProgress,
   describeUnsavedData,
 } from "../../../../provider/datastores/redis/persistence/disk";
@@ -43,10 +43,10 @@ describe("the data on a Redis server's disk", () => {
   });
 
   it("are incomplete only during the first rewrite after a full sync, which uses a separate file", () => {
-    equal(isFirstRewritePending({ ...well, aof_rewrite_in_progress: "1" }, "yes"), true);
-    equal(isFirstRewritePending({ ...well, aof_rewrite_in_progress: "1" }, undefined), false);
-    equal(isFirstRewritePending(well, "yes"), false);
-    equal(isFirstRewritePending({ ...well, aof_rewrite_scheduled: "1" }, undefined), true);
+    equal(isFirstAofRewritePending({ ...well, aof_rewrite_in_progress: "1" }, "yes"), true);
+    equal(isFirstAofRewritePending({ ...well, aof_rewrite_in_progress: "1" }, undefined), false);
+    equal(isFirstAofRewritePending(well, "yes"), false);
+    equal(isFirstAofRewritePending({ ...well, aof_rewrite_scheduled: "1" }, undefined), true);
   });
 });
 

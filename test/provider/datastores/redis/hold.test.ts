@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Action } from "../../../../provider/datastores/redis/plan";
-import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
+import { handlersByAction } from "../../../../provider/datastores/redis/actions/handlers";
 import { fast } from "../../../support/clock";
 import { named } from "./model";
 import { guests } from "./servers";
@@ -15,7 +15,7 @@ describe("Redis members that are held stopped", () => {
   type Guests = ReturnType<typeof guests>;
   const done = async (what: Action, { redis, memberOf }: Guests, on: string[], how?: string): Promise<void> => {
     const step = { do: what, on, ...(how !== undefined && { argument: how }) };
-    await Promise.all(on.map((name) => handlers[what](redis, memberOf(name), step)));
+    await Promise.all(on.map((name) => handlersByAction[what](redis, memberOf(name), step)));
   };
   const stopped = async (all: Guests) => {
     await done("hold", all, replicas);

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { aptPreferencesFile, aptPreferences } from "../../../../provider/datastores/redis/settings/configuration";
-import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
+import { handlersByAction } from "../../../../provider/datastores/redis/actions/handlers";
 import type { Guest } from "../../../../provider/guest/guest";
 import { fast } from "../../../support/clock";
 import { named } from "./model";
@@ -116,7 +116,7 @@ describe("the packages of a Redis member", function () {
         guest: () => Promise.resolve(guest),
       };
       await rejects(
-        handlers.install(cluster, all.memberOf("db-1-1"), { do: "install", on: ["db-1-1"] }),
+        handlersByAction.install(cluster, all.memberOf("db-1-1"), { do: "install", on: ["db-1-1"] }),
         /db-1-1 is offered 5:7\.0\.15-1~deb12u5, 5:7\.0\.11-1, but 7\.2 is required/,
       );
       deepEqual(

@@ -1,5 +1,5 @@
 import fc from "fast-check";
-import { plan } from "../../../../provider/datastores/redis/plan";
+import { planClusterChanges } from "../../../../provider/datastores/redis/plan";
 import type { Status } from "../../../../provider/datastores/redis/status";
 import { proofs } from "../../../support/invariants";
 import { changes, isWell } from "./changes";
@@ -16,7 +16,7 @@ const withReturning = fc.tuple(changes, fc.boolean()).map(([change, returns]) =>
 });
 
 proofs<Status>("redis", {
-  plan,
+  plan: planClusterChanges,
   changes: withReturning,
   after,
   during,

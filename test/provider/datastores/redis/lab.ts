@@ -19,26 +19,26 @@ import execa from "execa";
 import { Redis } from "ioredis";
 import { newAuthority, newLeafCertificate } from "../../../../provider/security/certificates";
 import {
-  internalAccounts,
+  deriveAdminAndReplicaUsers,
   dataPath,
-  nodesFile,
+  nodesConfFile,
   renderConfigFile,
   port,
-  vendorOf,
+  vendorPackagesAndUser,
 } from "../../../../provider/datastores/redis/settings/configuration";
-import { printFirstRewriteScript } from "../../../../provider/datastores/redis/persistence/disk";
+import { detectFirstAofRewriteScript } from "../../../../provider/datastores/redis/persistence/disk";
 import {
-  isSelf,
+  hasMyselfFlag,
   parseClusterNodes,
   slotOwnershipSignature,
   type Node,
 } from "../../../../provider/datastores/redis/cluster/nodes";
-import { options as schema, type Options } from "../../../../provider/datastores/redis/options";
+import { optionsSchema as schema, type Options } from "../../../../provider/datastores/redis/options";
 import { shardOf } from "../../../../provider/datastores/redis/status";
 import { divideSlotsEvenly } from "../../../../provider/datastores/redis/slots/slots";
 import { CommandFailed } from "../../../../provider/errors";
 import type { Guest } from "../../../../provider/guest/guest";
-import type { Authority } from "../../../../provider/document/inputs";
+import type { CertificateAuthority } from "../../../../provider/document/inputs";
 import type { Member } from "../../../../provider/planning/spec";
 import { unpackDebianPackage, type DebianSuite } from "../../../../tools/unpacked";
 import { Client } from "../../../harness/redis/client";
@@ -55,7 +55,7 @@ export type Build = keyof typeof builds;
 /** Returns the path of a build's server binary. */
 export async function programOf(build: Build): Promise<string> {
   const { suite, vendor } = builds[build];
-  const { server } = vendorOf({ vendor });
+  const { server } = vendorPackagesAndUser({ vendor });
   return join(await unpackDebianPackage(suite, server, () => undefined), "usr/bin", server);
 }
 
@@ -103,7 +103,7 @@ export class Lab {
 
   private constructor(
     readonly folder: string,
-    readonly authority: Authority,
+    readonly authority: CertificateAuthority,
     private readonly wanted: Desired,
     /** An address prefix `127.x.y.` that is unique to this lab. Each member appends its number. */
     network: string,
@@ -153,7 +153,7 @@ export class Lab {
   /** Starts a server with its existing data and waits until it responds. `build` overrides the lab's build. */
   async start(name: string, build = this.wanted.build ?? "redis 7.0"): Promise<void> {
     const { suite, vendor } = builds[build];
-    const { server } = vendorOf({ vendor });
+    const { server } = vendorPackagesAndUser({ vendor });
     const programs = await unpackDebianPackage(suite, server, () => undefined);
     const folder = join(this.folder, name);
     mkdirSync(join(folder, "data", "cluster"), { recursive: true });
@@ -188,7 +188,7 @@ export class Lab {
     const spec = { owner: { project: "shop", stack: "test", cluster: "db" }, members: this.members, options };
     return this.here(name, renderConfigFile(spec, this.member(name), [password], this.authority))
       .replace(/^bind .*$/m, `bind ${this.addressOf(name)}\nbind-source-addr ${this.addressOf(name)}`)
-      .replace(/^cluster-config-file .*$/m, `cluster-config-file ${nodesFile}`);
+      .replace(/^cluster-config-file .*$/m, `cluster-config-file ${nodesConfFile}`);
   }
 
   /** Replaces the guest paths in a string with this lab's paths. */
@@ -205,7 +205,7 @@ export class Lab {
   private connectionTo(name: string): Redis {
     const found = this.connections.get(name);
     if (found) return found;
-    const { administrator } = internalAccounts(this.authority);
+    const { administrator } = deriveAdminAndReplicaUsers(this.authority);
     const connection = new Redis({
       host: this.addressOf(name),
       port,
@@ -232,7 +232,7 @@ export class Lab {
   nodes = async (name: string): Promise<Node[]> => parseClusterNodes(String(await this.ask(name, "CLUSTER", "NODES")));
 
   /** Returns a member's own entry in `CLUSTER NODES`. */
-  self = async (name: string): Promise<Node> => (await this.nodes(name)).find(isSelf)!;
+  self = async (name: string): Promise<Node> => (await this.nodes(name)).find(hasMyselfFlag)!;
 
   /** Returns the creation times of a member's links to another member, in milliseconds of Unix time. */
   async reached(name: string, other: string): Promise<number[]> {
@@ -331,7 +331,7 @@ export class Lab {
    */
   guest(name: string): Guest {
     const run = async (command: string, stdin = ""): Promise<string> => {
-      if (!command.startsWith("python3 -c ") && command !== printFirstRewriteScript(dataPath))
+      if (!command.startsWith("python3 -c ") && command !== detectFirstAofRewriteScript(dataPath))
         throw new Error(`the lab has only servers, and no machine that runs ${command.slice(0, 60)}`);
       // A program that exits without reading its input breaks the pipe.
       const given =

@@ -1,8 +1,8 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { memoryBasedLimits } from "../../../../provider/datastores/redis/settings/limits";
+import { replicationLimitsForMemory } from "../../../../provider/datastores/redis/settings/limits";
 
 const gib = 2 ** 30;
-const of = (memory: number, configuration = {}) => memoryBasedLimits(String(memory), { configuration });
+const of = (memory: number, configuration = {}) => replicationLimitsForMemory(String(memory), { configuration });
 
 describe("the limits of a Redis server", () => {
   it("scale with the host's memory, and are never below the server's defaults", () => {

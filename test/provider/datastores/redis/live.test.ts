@@ -2,15 +2,15 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { basename, join } from "node:path";
 import execa from "execa";
 import {
-  configHeader,
-  needsNoRestart,
-  needsRestart,
+  renderConfigHeader,
+  canApplySettingsLive,
+  settingNeedsRestart,
   configFile,
-  runningHeaderFile,
+  runningSettingsFile,
 } from "../../../../provider/datastores/redis/settings/configuration";
 import { applyLiveSettings } from "../../../../provider/datastores/redis/settings/live";
 import { validateConfiguration } from "../../../../provider/datastores/redis/actions/prepare";
-import { options as schema, type Options } from "../../../../provider/datastores/redis/options";
+import { optionsSchema as schema, type Options } from "../../../../provider/datastores/redis/options";
 import type { Guest } from "../../../../provider/guest/guest";
 import { validationFailuresOf } from "../../../../provider/document/inputs";
 import { golden } from "../../../support/goldens";
@@ -111,7 +111,8 @@ for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies 
       const failed: string[] = [];
       for (const [name, value] of await settingsOf(lab)) {
         const answer = await lab.ask(member, "CONFIG", "SET", name, value).catch((error: Error) => error.message);
-        if (!isRefused(name) && (answer === "OK") === needsRestart(name)) failed.push(`${name}: ${String(answer)}`);
+        if (!isRefused(name) && (answer === "OK") === settingNeedsRestart(name))
+          failed.push(`${name}: ${String(answer)}`);
       }
       deepEqual(failed, []);
     });
@@ -134,15 +135,15 @@ for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies 
     it("cause one restart if the server accepts them only at startup", async () => {
       // This setting is not listed as needing a restart, like a setting from a newer version.
       const configuration = { "cluster-port": 0 };
-      const files = { [runningHeaderFile]: configHeader(wanted(configuration)), [configFile]: "bind *\n" };
+      const files = { [runningSettingsFile]: renderConfigHeader(wanted(configuration)), [configFile]: "bind *\n" };
       await tellAll(lab, configuration, files);
-      equal(needsNoRestart(wanted(configuration), files[runningHeaderFile]!), false);
+      equal(canApplySettingsLive(wanted(configuration), files[runningSettingsFile]!), false);
       Object.assign(files, {
-        [runningHeaderFile]: configHeader(wanted(configuration)),
+        [runningSettingsFile]: renderConfigHeader(wanted(configuration)),
         [configFile]: 'bind *\ncluster-port "0"\n',
       });
       await tellAll(lab, configuration, files);
-      equal(needsNoRestart(wanted(configuration), files[runningHeaderFile]!), true);
+      equal(canApplySettingsLive(wanted(configuration), files[runningSettingsFile]!), true);
     });
 
     it("are refused before they are applied if the server would not start with them", async () => {

@@ -3,7 +3,7 @@ import execa from "execa";
 import { adminCredentials } from "../../../../provider/datastores/redis/cluster/client";
 import {
   parseMoveFailure,
-  moveProgramFiles,
+  renderSlotMoverFiles,
   parseMoveProgress,
 } from "../../../../provider/datastores/redis/slots/move";
 import { parseSlots, formatSlots, type Slots } from "../../../../provider/datastores/redis/slots/slots";
@@ -103,7 +103,7 @@ describe("a Redis slot migration", function () {
         await lab.ask(name, "ASKING");
         await lab.ask(name, "SET", key, "older");
       }
-      for (const [name, text] of Object.entries(moveProgramFiles())) lab.program("db-3-1", name, text);
+      for (const [name, text] of Object.entries(renderSlotMoverFiles())) lab.program("db-3-1", name, text);
       const program = lab.program(
         "db-3-1",
         "compare.py",

@@ -1,7 +1,7 @@
 import { deepEqual, match, rejects } from "node:assert/strict";
 import type { Guest } from "../../../../provider/guest/guest";
 import { moveSlots } from "../../../../provider/datastores/redis/slots/move";
-import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
+import { handlersByAction } from "../../../../provider/datastores/redis/actions/handlers";
 import { guests } from "./servers";
 
 describe("the step that moves Redis slots", () => {
@@ -76,7 +76,7 @@ describe("the step that moves Redis slots", () => {
     const { redis, ran, member } = machines("10 of 10 slots, 0 keys, 0 a second\n", "success", {
       persistence: "snapshots",
     });
-    await handlers.move(redis, member, step);
+    await handlersByAction.move(redis, member, step);
     deepEqual(ran, ["db-2-1 BGSAVE SCHEDULE", "db-1-1 BGSAVE SCHEDULE"]);
   });
 

@@ -1,6 +1,6 @@
 import execa from "execa";
 import { queryServers } from "../../../../provider/datastores/redis/cluster/polling";
-import { buildMoveInput, moveProgramFiles } from "../../../../provider/datastores/redis/slots/move";
+import { buildSlotMoverInput, renderSlotMoverFiles } from "../../../../provider/datastores/redis/slots/move";
 import { slotCount, type Slots } from "../../../../provider/datastores/redis/slots/slots";
 import { cluster } from "../../../support/cluster";
 import type { Lab } from "./lab";
@@ -47,10 +47,10 @@ export async function moving(
     redis,
     lab.members.map(({ name }) => name),
   );
-  const files = Object.entries(moveProgramFiles()).map(([name, text]) => lab.program("db-3-1", name, text));
+  const files = Object.entries(renderSlotMoverFiles()).map(([name, text]) => lab.program("db-3-1", name, text));
   return {
     ended: execa("python3", ["-B", files.at(-1)!], {
-      input: buildMoveInput(redis, said, { from, to, slots }),
+      input: buildSlotMoverInput(redis, said, { from, to, slots }),
       reject: false,
       all: true,
     }),

@@ -1,9 +1,9 @@
 import { deepEqual, equal, notEqual } from "node:assert/strict";
 import {
-  hasFailed,
-  isHealthUndecided,
-  isEstablished,
-  isSelf,
+  isNodeFailed,
+  isNodeHealthUndecided,
+  isPastHandshakeWithAddress,
+  hasMyselfFlag,
   parseClusterNodes,
   slotOwnershipSignature,
 } from "../../../../provider/datastores/redis/cluster/nodes";
@@ -27,7 +27,7 @@ describe("CLUSTER NODES", () => {
       slots: "10923-16383",
       open: [],
     });
-    deepEqual([isSelf(self!), isSelf(third!)], [true, false]);
+    deepEqual([hasMyselfFlag(self!), hasMyselfFlag(third!)], [true, false]);
     deepEqual([replica!.of, replica!.slots], ["d90cbfe1879b822ad67e3ef9dcd18d6d8a22a783", ""]);
     equal(empty!.slots, "");
   });
@@ -66,9 +66,9 @@ describe("CLUSTER NODES", () => {
     const nodes = parseClusterNodes(
       "a 10.0.0.1:6379@16379 handshake - 0 0 0 disconnected\nb :0@0 slave,noaddr c 0 0 1 disconnected\nc 10.0.0.3:6379@16379 master,fail - 0 0 1 disconnected 0-5\nd 10.0.0.4:6379@16379 master,fail? - 0 0 1 connected\ne 10.0.0.5:6379@16379 master - 0 0 1 disconnected 6-9\nf 10.0.0.6:6379@16379 myself,slave e 0 0 1 disconnected",
     );
-    deepEqual(nodes.map(isEstablished), [false, false, true, true, true, true]);
-    deepEqual(nodes.map(hasFailed), [false, true, true, false, false, false]);
-    deepEqual(nodes.map(isHealthUndecided), [true, false, false, true, true, false]);
+    deepEqual(nodes.map(isPastHandshakeWithAddress), [false, false, true, true, true, true]);
+    deepEqual(nodes.map(isNodeFailed), [false, true, true, false, false, false]);
+    deepEqual(nodes.map(isNodeHealthUndecided), [true, false, false, true, true, false]);
     deepEqual(
       nodes.map(({ address }) => address),
       ["10.0.0.1", undefined, "10.0.0.3", "10.0.0.4", "10.0.0.5", "10.0.0.6"],

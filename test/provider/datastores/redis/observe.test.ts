@@ -1,7 +1,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { observe } from "../../../../provider/datastores/redis/observe";
-import { plan } from "../../../../provider/datastores/redis/plan";
+import { observeMemberStatus } from "../../../../provider/datastores/redis/observe";
+import { planClusterChanges } from "../../../../provider/datastores/redis/plan";
 import type { RunningStatus } from "../../../../provider/datastores/redis/status";
 import { fast } from "../../../support/clock";
 import { named } from "./model";
@@ -16,7 +16,7 @@ describe("observing a Redis member", () => {
       for (const name of ["db-1-1", "db-1-2"]) all.servers[name]!.down = Date.now();
       for (const name of ["db-2-1", "db-3-2"])
         deepEqual(
-          ((await observe(all.redis, all.memberOf(name))) as RunningStatus).failed,
+          ((await observeMemberStatus(all.redis, all.memberOf(name))) as RunningStatus).failed,
           [idOf("db-1-1"), idOf("db-1-2")],
           name,
         );
@@ -27,7 +27,7 @@ describe("observing a Redis member", () => {
       const all = guests(six);
       all.servers["db-1-1"]!.down = Date.now();
       const looks = () =>
-        Promise.all(["db-1-2", "db-2-1"].map((name) => observe(all.redis, all.memberOf(name)))) as Promise<
+        Promise.all(["db-1-2", "db-2-1"].map((name) => observeMemberStatus(all.redis, all.memberOf(name)))) as Promise<
           RunningStatus[]
         >;
       const looked = looks();
@@ -40,7 +40,7 @@ describe("observing a Redis member", () => {
       const alone = guests(six);
       alone.servers["db-1-1"]!.down = Date.now();
       const began = Date.now();
-      deepEqual(((await observe(alone.redis, alone.memberOf("db-1-2"))) as RunningStatus).slots, "");
+      deepEqual(((await observeMemberStatus(alone.redis, alone.memberOf("db-1-2"))) as RunningStatus).slots, "");
       equal(Math.round((Date.now() - began) / 10_000), 6);
     }));
 
@@ -49,11 +49,11 @@ describe("observing a Redis member", () => {
       const all = guests(six);
       all.servers["db-2-1"]!.strays = { 7: 12 };
       const observed = Object.fromEntries(
-        await Promise.all(six.map(async (name) => [name, await observe(all.redis, all.memberOf(name))])),
+        await Promise.all(six.map(async (name) => [name, await observeMemberStatus(all.redis, all.memberOf(name))])),
       );
       deepEqual((observed["db-2-1"] as RunningStatus).open, [{ slot: 7, way: "in", peer: "db-1-1" }]);
       deepEqual(
-        plan({ members: six }, observed).filter(({ do: act }) => act === "move"),
+        planClusterChanges({ members: six }, observed).filter(({ do: act }) => act === "move"),
         [{ do: "move", on: ["db-1-1"], to: "db-2-1", argument: "7", note: "1 slot" }],
       );
     }));
@@ -62,6 +62,9 @@ describe("observing a Redis member", () => {
     fast(async () => {
       const all = guests(six);
       all.servers["db-1-1"]!.down = Date.now();
-      deepEqual(((await observe({ ...all.redis, passive: true }, all.memberOf("db-2-1"))) as RunningStatus).failed, []);
+      deepEqual(
+        ((await observeMemberStatus({ ...all.redis, passive: true }, all.memberOf("db-2-1"))) as RunningStatus).failed,
+        [],
+      );
     }));
 });

@@ -1,21 +1,21 @@
 import { deepEqual, ok } from "node:assert/strict";
 import { inspect } from "node:util";
-import { options } from "../../../../provider/datastores/redis/options";
+import { optionsSchema } from "../../../../provider/datastores/redis/options";
 import { validationFailuresOf, parseOrThrow } from "../../../../provider/document/inputs";
 
-const problems = (value: object) => validationFailuresOf(options, { vendor: "redis", ...value });
+const problems = (value: object) => validationFailuresOf(optionsSchema, { vendor: "redis", ...value });
 const refused = (key: string, value: unknown = "x") =>
   problems({ configuration: { [key]: value } }).some(({ property }) => property === `configuration.${key}`);
 
 describe("redis options", () => {
   it("require only the vendor", () => {
-    deepEqual(parseOrThrow(options, { vendor: "valkey" }, "options"), {
+    deepEqual(parseOrThrow(optionsSchema, { vendor: "valkey" }, "options"), {
       vendor: "valkey",
       persistence: "every-second",
       configuration: {},
     });
     deepEqual(
-      validationFailuresOf(options, {}).map(({ property }) => property),
+      validationFailuresOf(optionsSchema, {}).map(({ property }) => property),
       ["vendor"],
     );
   });

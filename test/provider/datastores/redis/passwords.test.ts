@@ -1,15 +1,15 @@
 import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
 import {
-  clientUserLine,
-  acceptedClientUserLines,
+  defaultUserAclLine,
+  upToDateDefaultUserAclLines,
   sha256,
-  withoutClientUser,
+  removeDefaultUserAclLine,
 } from "../../../../provider/datastores/redis/settings/configuration";
-import { observe } from "../../../../provider/datastores/redis/observe";
-import { plan } from "../../../../provider/datastores/redis/plan";
+import { observeMemberStatus } from "../../../../provider/datastores/redis/observe";
+import { planClusterChanges } from "../../../../provider/datastores/redis/plan";
 import type { Status } from "../../../../provider/datastores/redis/status";
-import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
+import { handlersByAction } from "../../../../provider/datastores/redis/actions/handlers";
 import { describeSteps as lines } from "../../../../provider/planning/step";
 import { fast } from "../../../support/clock";
 import { named } from "./model";
@@ -23,13 +23,13 @@ async function run({ redis, memberOf }: ReturnType<typeof guests>, passwords: Pa
   const cluster = { ...redis, passwords };
   const observed = Object.fromEntries(
     await Promise.all(
-      six.map(async (name): Promise<[string, Status]> => [name, await observe(cluster, memberOf(name))]),
+      six.map(async (name): Promise<[string, Status]> => [name, await observeMemberStatus(cluster, memberOf(name))]),
     ),
   );
-  const planned = plan({ members: six }, observed);
+  const planned = planClusterChanges({ members: six }, observed);
   try {
     for (const step of planned)
-      await Promise.all(step.on.map((name) => handlers[step.do](cluster, memberOf(name), step)));
+      await Promise.all(step.on.map((name) => handlersByAction[step.do](cluster, memberOf(name), step)));
   } catch (error) {
     if ((error as Error).message !== "the run is cut") throw error;
   }
@@ -39,7 +39,7 @@ async function run({ redis, memberOf }: ReturnType<typeof guests>, passwords: Pa
 const holds = (all: ReturnType<typeof guests>, passwords: Passwords): void => {
   for (const { name, users, file } of Object.values(all.servers)) {
     deepEqual([...users.default!].sort(), passwords.map(sha256).sort(), name);
-    ok(file.includes(clientUserLine(passwords)), name);
+    ok(file.includes(defaultUserAclLine(passwords)), name);
   }
 };
 
@@ -53,7 +53,7 @@ describe("a rotation of Redis' passwords", () => {
         `verify ${six.join(" ")}`,
       ]);
       holds(all, ["new-password", "not-a-secret"]);
-      deepEqual(withoutClientUser(all.servers["db-1-1"]!.file), withoutClientUser(before));
+      deepEqual(removeDefaultUserAclLine(all.servers["db-1-1"]!.file), removeDefaultUserAclLine(before));
       deepEqual(
         all.ran.filter((line) => !/ACL SETUSER|writes its options|systemctl enable|marked/.test(line)),
         [],
@@ -65,7 +65,7 @@ describe("a rotation of Redis' passwords", () => {
   it("leaves all members with the same client permissions, including those set up by an earlier release", () =>
     fast(async () => {
       const all = guests(six);
-      const former = acceptedClientUserLines(["not-a-secret"])[1]!;
+      const former = upToDateDefaultUserAclLines(["not-a-secret"])[1]!;
       for (const name of ["db-1-1", "db-3-2"])
         all.servers[name]!.file = all.servers[name]!.file.replace(/^user default .*\n/m, former);
       // The old permissions alone cause no change.

@@ -1,5 +1,5 @@
 import { deepEqual, ok } from "node:assert/strict";
-import { clientUserRules } from "../../../../provider/datastores/redis/settings/configuration";
+import { defaultUserAclRules } from "../../../../provider/datastores/redis/settings/configuration";
 import { type Options } from "../../../../provider/datastores/redis/options";
 import { canHaveLab, Lab, type Build } from "./lab";
 
@@ -59,7 +59,7 @@ for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies 
         "ACL",
         "SETUSER",
         "default",
-        ...clientUserRules(["not-a-secret"], { clientCommands }).split(" "),
+        ...defaultUserAclRules(["not-a-secret"], { clientCommands }).split(" "),
       );
       const answers = await Promise.all(
         commands.map(

@@ -1,11 +1,11 @@
 import { deepEqual, equal, match } from "node:assert/strict";
-import { withPendingChange } from "../../../../provider/datastores/redis/change";
+import { statusWithPendingChange } from "../../../../provider/datastores/redis/change";
 import {
-  clientUserLine,
-  isAcceptedClientLineHash,
+  defaultUserAclLine,
+  isAclLineHashUpToDate,
   sha256,
 } from "../../../../provider/datastores/redis/settings/configuration";
-import { options as schema, type Options } from "../../../../provider/datastores/redis/options";
+import { optionsSchema as schema, type Options } from "../../../../provider/datastores/redis/options";
 import type { Status } from "../../../../provider/datastores/redis/status";
 import { validationFailuresOf } from "../../../../provider/document/inputs";
 
@@ -24,13 +24,13 @@ const first =
 
 describe("the client permissions of a Redis cluster", () => {
   it("stay unchanged on a cluster from an earlier release until clientCommands is set", () => {
-    equal(isAcceptedClientLineHash(sha256(first), ["not-a-secret"]), true);
-    equal(isAcceptedClientLineHash(sha256(first), ["another-secret"]), false);
+    equal(isAclLineHashUpToDate(sha256(first), ["not-a-secret"]), true);
+    equal(isAclLineHashUpToDate(sha256(first), ["another-secret"]), false);
     for (const asked of [{}, { allow: ["flushdb"] }] as Commands[]) {
-      equal(isAcceptedClientLineHash(sha256(first), ["not-a-secret"], optionsWith(asked)), false);
+      equal(isAclLineHashUpToDate(sha256(first), ["not-a-secret"], optionsWith(asked)), false);
       equal(
-        isAcceptedClientLineHash(
-          sha256(clientUserLine(["not-a-secret"], optionsWith(asked))),
+        isAclLineHashUpToDate(
+          sha256(defaultUserAclLine(["not-a-secret"], optionsWith(asked))),
           ["not-a-secret"],
           optionsWith(asked),
         ),
@@ -49,7 +49,7 @@ describe("the client permissions of a Redis cluster", () => {
       version: "7.0",
     } as unknown as Status;
     const change = (was: Commands, wanted: Commands, passwords?: string) =>
-      withPendingChange(status, {
+      statusWithPendingChange(status, {
         members: false,
         options: { was: optionsWith(was), wanted: optionsWith(wanted) },
         passwords,

@@ -1,9 +1,9 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { redis } from "../../../../provider/datastores/redis";
-import { model as previewModel } from "../../../../provider/datastores/redis/model";
-import { checkReplaceable } from "../../../../provider/datastores/redis/rules";
+import { memberStatusModel as previewModel } from "../../../../provider/datastores/redis/model";
+import { checkServersCanBeReplaced } from "../../../../provider/datastores/redis/rules";
 import type { Status, RunningStatus } from "../../../../provider/datastores/redis/status";
-import type { Desired } from "../../../../provider/planning/spec";
+import type { DesiredClusterState } from "../../../../provider/planning/spec";
 import { answerOf, goldens } from "../../../support/plans";
 import { after, blank, named, running, silence, runningMembers, type Seen } from "./model";
 import { predictionsOf } from "../../../support/predictions";
@@ -153,7 +153,7 @@ function happened(observed: Seen, word: string): Seen {
   return next;
 }
 
-const answer = (spec: Desired, observed: Seen): string[] => answerOf(redis, spec, observed);
+const answer = (spec: DesiredClusterState, observed: Seen): string[] => answerOf(redis, spec, observed);
 
 describe("redis plan, by example", () => {
   goldens(`${__dirname}/plans`, redis, ({ want: spec = [], seen: observed = [], then = [] }) => {
@@ -169,14 +169,14 @@ describe("replacing a Redis server", () => {
 
   it("is refused while another member of its shard has unsaved data", () => {
     match(
-      checkReplaceable(["db-2-1"], observed("db-2-2=unsaved"))!.message,
+      checkServersCanBeReplaced(["db-2-1"], observed("db-2-2=unsaved"))!.message,
       /Seen: .*db-2-2 is up as replica \(6 known nodes, data not yet saved to disk\).* Wait until db-2-2 has saved its data, then run `pulumi refresh`/,
     );
     match(
-      checkReplaceable(["db-2-2"], observed("db-2-1=unsaved"))!.message,
+      checkServersCanBeReplaced(["db-2-2"], observed("db-2-1=unsaved"))!.message,
       /^refused: cannot replace a server while another member of its shard has unsaved data\. Seen: db-2-1 is up as primary .* wait until `npx pulumi-openstack-datastores status` no longer reports unsaved data/,
     );
-    equal(checkReplaceable(["db-2-2"], observed("db-1-1=unsaved")), undefined);
+    equal(checkServersCanBeReplaced(["db-2-2"], observed("db-1-1=unsaved")), undefined);
   });
 });
 

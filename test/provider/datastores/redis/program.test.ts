@@ -6,7 +6,11 @@ import { createServer, type Server } from "node:tls";
 import type { AddressInfo } from "node:net";
 import execa from "execa";
 import { newAuthority, newLeafCertificate } from "../../../../provider/security/certificates";
-import { isCredentialMismatch, clientScript, queryServer } from "../../../../provider/datastores/redis/cluster/client";
+import {
+  isCredentialMismatch,
+  renderPythonClient,
+  queryServer,
+} from "../../../../provider/datastores/redis/cluster/client";
 import { CommandFailed } from "../../../../provider/errors";
 import type { Guest } from "../../../../provider/guest/guest";
 
@@ -37,7 +41,7 @@ describe("the Redis client script", () => {
   });
 
   const program = () =>
-    clientScript()
+    renderPythonClient()
       .replace(/^PORT = .*$/m, `PORT = ${(server.address() as AddressInfo).port}`)
       .replace(/^CA = .*$/m, `CA = "${join(folder, "ca.pem")}"`);
   const asked = (commands: string[][]) =>

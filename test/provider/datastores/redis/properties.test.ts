@@ -1,10 +1,10 @@
 import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
-import { model as previewModel } from "../../../../provider/datastores/redis/model";
-import { plan, type Action } from "../../../../provider/datastores/redis/plan";
+import { memberStatusModel as previewModel } from "../../../../provider/datastores/redis/model";
+import { planClusterChanges, type Action } from "../../../../provider/datastores/redis/plan";
 import { shardOf, type Status } from "../../../../provider/datastores/redis/status";
 import { Refused } from "../../../../provider/errors";
-import { approval } from "../../../../provider/datastores/redis/approval";
+import { actionApprovalRules } from "../../../../provider/datastores/redis/approval";
 import { unapprovedSteps } from "../../../../provider/planning/approval";
 import { describeSteps as lines, type Step } from "../../../../provider/planning/step";
 import { under } from "../../../support/cluster";
@@ -15,7 +15,7 @@ import { predictionsOf } from "../../../support/predictions";
 
 const { toStored: kept, assume: recall } = predictionsOf(previewModel);
 
-const wanted = (members: string[], observed: Seen) => plan({ members }, observed);
+const wanted = (members: string[], observed: Seen) => planClusterChanges({ members }, observed);
 const done = (members: string[], observed: Seen): Seen =>
   wanted(members, observed)
     .filter(({ on }) => on.length > 0)
@@ -133,12 +133,12 @@ describe("redis plan", () => {
               }
               now = after(now, step, members);
             });
-        const first = plan({ members, pending: left }, now);
+        const first = planClusterChanges({ members, pending: left }, now);
         go(first.slice(0, at % (first.length + 1)));
-        for (let round = 0; round < 2; round++) go(plan({ members, pending: left }, now));
+        for (let round = 0; round < 2; round++) go(planClusterChanges({ members, pending: left }, now));
         isWell(members, now);
         deepEqual(
-          [left, done.resize.sort(), done.rebuild.sort(), lines(plan({ members, pending: left }, now))],
+          [left, done.resize.sort(), done.rebuild.sort(), lines(planClusterChanges({ members, pending: left }, now))],
           [{ resize: {}, rebuild: {} }, Object.keys(pending.resize).sort(), Object.keys(pending.rebuild).sort(), []],
         );
       }),
@@ -170,7 +170,7 @@ describe("redis plan", () => {
                 .map((name) => [name, "debian-13"]),
             );
             now = all;
-            const steps = plan(
+            const steps = planClusterChanges(
               { members: to, pending: { resize: {}, rebuild }, version: "8.0" },
               under("8.0", all),
             ).filter(({ on }) => on.length > 0);
@@ -225,7 +225,7 @@ describe("redis plan", () => {
           if (!forecast || !now) return;
           compared++;
           deepEqual(
-            unapprovedSteps(now, { steps: forecast, resuming: false }, approval),
+            unapprovedSteps(now, { steps: forecast, resuming: false }, actionApprovalRules),
             [],
             `${lines(forecast).join("; ")} | ${lines(now).join("; ")}`,
           );
@@ -267,7 +267,7 @@ describe("redis plan", () => {
           if (!forecast || !now) return;
           compared++;
           deepEqual(
-            unapprovedSteps(now, { steps: forecast, resuming: false }, approval),
+            unapprovedSteps(now, { steps: forecast, resuming: false }, actionApprovalRules),
             [],
             `${lines(forecast).join("; ")} | ${lines(now).join("; ")}`,
           );
@@ -332,7 +332,7 @@ describe("redis plan", () => {
 });
 
 describe("redis plan for stopping a cluster", () => {
-  const stop = (members: string[], observed: Seen) => plan({ members, state: "stopped" }, observed);
+  const stop = (members: string[], observed: Seen) => planClusterChanges({ members, state: "stopped" }, observed);
   const isHeld = (each: Status) => each.is === "down" && each.held !== undefined;
   const whole = fc
     .record({
@@ -450,7 +450,7 @@ describe("redis plan for a major upgrade", () => {
         const left = { ...rebuild };
         let now = observed;
         const plans = () =>
-          plan({ members, pending: { resize: {}, rebuild: left }, version: wanted }, under(wanted, now));
+          planClusterChanges({ members, pending: { resize: {}, rebuild: left }, version: wanted }, under(wanted, now));
         const go = (all: Step<Action>[], until = all.length) =>
           all.slice(0, until).forEach((step, index) => {
             if (step.on.length === 0) return;

@@ -1,6 +1,6 @@
 import { deepEqual, match } from "node:assert/strict";
 import type { RedisContext } from "../../../../provider/datastores/redis/cluster/client";
-import { report } from "../../../../provider/datastores/redis/report";
+import { reportMemberStatus } from "../../../../provider/datastores/redis/report";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster, member } from "../../../support/cluster";
 
@@ -69,7 +69,7 @@ async function told({
     },
   };
   const of = { ...cluster([], {}, async () => guest), authority: { certificate: "", key: "of the authority" } };
-  return report(
+  return reportMemberStatus(
     { ...of, spec: { ...of.spec, state: wanted, options: { vendor: "redis", configuration: {} } } } as RedisContext,
     member("db-1-2"),
   );

@@ -1,12 +1,12 @@
 import type { Reply, Command, RedisContext } from "../../../../provider/datastores/redis/cluster/client";
 import {
-  configHeader,
+  renderConfigHeader,
   renderConfigFile,
   sha256,
   aclUsers,
-  withoutClientUser,
+  removeDefaultUserAclLine,
 } from "../../../../provider/datastores/redis/settings/configuration";
-import { printFirstRewriteScript } from "../../../../provider/datastores/redis/persistence/disk";
+import { detectFirstAofRewriteScript } from "../../../../provider/datastores/redis/persistence/disk";
 import type { MigratingSlot } from "../../../../provider/datastores/redis/cluster/nodes";
 import { shardOf } from "../../../../provider/datastores/redis/status";
 import {
@@ -19,7 +19,7 @@ import {
   type Slots,
 } from "../../../../provider/datastores/redis/slots/slots";
 import { CommandFailed } from "../../../../provider/errors";
-import { allowStartScript } from "../../../../provider/guest/guard";
+import { allowUnverifiedStartScript } from "../../../../provider/guest/guard";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster, member } from "../../../support/cluster";
 
@@ -630,15 +630,16 @@ export function guests(
         catchUp();
         return self.down === undefined ? "active\n" : "inactive\n";
       }
-      if (command === printFirstRewriteScript("/var/lib/datastore/redis")) return isWriting(self) ? "first=yes\n" : "";
+      if (command === detectFirstAofRewriteScript("/var/lib/datastore/redis"))
+        return isWriting(self) ? "first=yes\n" : "";
       if (command === "systemctl is-active datastores-move || true")
         return Date.now() < self.moves ? "activating\n" : "inactive\n";
       if (command === "journalctl -q -o cat -n 1 -u datastores-move") return "0 of 9 slots, 0 keys, 0 a second\n";
       if (command.startsWith("for name in")) return "";
       if (command.startsWith("dpkg-query")) return `5:${self.version}.15-1~deb12u5\n`;
       if (command.includes("dpkg-query")) {
-        const [client, others] = [/^user default .*\n/m.exec(self.file)![0], withoutClientUser(self.file)];
-        return `version=5:7.0.15-1~deb12u5\nguarded=yes\noptions=${others === withoutClientUser(file) ? sha256(withoutClientUser(renderConfigFile(redis.spec, memberOf(self.name), passwords, authority))) : ""}\nclient=${sha256(client)}\n---\n${configHeader(redis.spec.options)}`;
+        const [client, others] = [/^user default .*\n/m.exec(self.file)![0], removeDefaultUserAclLine(self.file)];
+        return `version=5:7.0.15-1~deb12u5\nguarded=yes\noptions=${others === removeDefaultUserAclLine(file) ? sha256(removeDefaultUserAclLine(renderConfigFile(redis.spec, memberOf(self.name), passwords, authority))) : ""}\nclient=${sha256(client)}\n---\n${renderConfigHeader(redis.spec.options)}`;
       }
       if (command === "cat /etc/datastores/redis/server.conf") return self.file;
       const [, path] = /^(?:\[ -s \S+ \] && )?cat (\S+) 2>\/dev\/null \|\| true$/.exec(command) ?? [];
@@ -653,7 +654,7 @@ export function guests(
       if (command.startsWith("python3 -c")) return told(self, command, stdin, true);
       if (command.startsWith("mkdir -p /usr/local/lib/datastores") || command === "systemctl daemon-reload") return "";
       for (const line of command
-        .replace(allowStartScript, "")
+        .replace(allowUnverifiedStartScript, "")
         .split(/[;\n]/)
         .map((each) => each.trim())
         .filter(Boolean)) {

@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { newAuthority } from "../../../../provider/security/certificates";
 import { configFile, renderConfigFile } from "../../../../provider/datastores/redis/settings/configuration";
-import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
+import { handlersByAction } from "../../../../provider/datastores/redis/actions/handlers";
 import type { Guest } from "../../../../provider/guest/guest";
 import { fast } from "../../../support/clock";
 import { named } from "./model";
@@ -34,7 +34,7 @@ describe("a live Redis setting", () => {
   it("is applied to the server and written to its configuration file", () =>
     fast(async () => {
       const { cluster, self, server, text, ran } = await wanting("allkeys-lru");
-      await handlers.configure(cluster, self, { do: "configure", on: ["db-2-2"] });
+      await handlersByAction.configure(cluster, self, { do: "configure", on: ["db-2-2"] });
       deepEqual([server.settings[policy], server.file, restarts(ran)], ["allkeys-lru", text, []]);
     }));
 
@@ -49,7 +49,7 @@ describe("a live Redis setting", () => {
           command.startsWith("runuser ") ? Promise.resolve(refusal) : guest.probe(command, stdin),
       };
       await rejects(
-        handlers.configure({ ...cluster, guest: () => Promise.resolve(judging) }, self, {
+        handlersByAction.configure({ ...cluster, guest: () => Promise.resolve(judging) }, self, {
           do: "configure",
           on: ["db-2-2"],
         }),
@@ -72,7 +72,10 @@ describe("a live Redis setting", () => {
           return guest.write(path, content, file);
         },
       };
-      await handlers.configure({ ...cluster, guest: async () => crashing }, self, { do: "configure", on: ["db-2-2"] });
+      await handlersByAction.configure({ ...cluster, guest: async () => crashing }, self, {
+        do: "configure",
+        on: ["db-2-2"],
+      });
       deepEqual([server.settings[policy], server.file, server.invocations], ["allkeys-lru", text, 1]);
       equal(ran.filter((line) => line.includes(`CONFIG SET ${policy}`)).length, 2);
     }));
@@ -82,10 +85,10 @@ describe("a live Redis setting", () => {
       for (const answers of [0, 1, 2]) {
         const { cluster, self, server, text, ran } = await wanting("allkeys-lru");
         server.answers = 0;
-        await handlers.configure(cluster, self, { do: "configure", on: ["db-2-2"] });
+        await handlersByAction.configure(cluster, self, { do: "configure", on: ["db-2-2"] });
         equal(server.file, text);
         server.answers = answers;
-        await handlers.restart(cluster, self, { do: "restart", on: ["db-2-2"], argument: "silent" });
+        await handlersByAction.restart(cluster, self, { do: "restart", on: ["db-2-2"], argument: "silent" });
         deepEqual(
           [server.settings[policy], restarts(ran)],
           ["allkeys-lru", ["db-2-2 systemctl stop", "db-2-2 systemctl start"]],
@@ -97,7 +100,7 @@ describe("a live Redis setting", () => {
   it("is applied without a restart if an unresponsive server responds again", () =>
     fast(async () => {
       const { cluster, self, server, ran } = await wanting("allkeys-lru");
-      await handlers.restart(cluster, self, { do: "restart", on: ["db-2-2"], argument: "silent" });
+      await handlersByAction.restart(cluster, self, { do: "restart", on: ["db-2-2"], argument: "silent" });
       ok(server.settings[policy] === "allkeys-lru");
       deepEqual(restarts(ran), []);
     }));

@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Action } from "../../../../provider/datastores/redis/plan";
-import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
+import { handlersByAction } from "../../../../provider/datastores/redis/actions/handlers";
 import { fast } from "../../../support/clock";
 import { named } from "./model";
 import { guests, idOf } from "./servers";
@@ -15,7 +15,7 @@ describe("redis steps", () => {
   /** Runs one step on these members in parallel, as the run loop does. */
   const done = async (what: Action, { redis, memberOf }: Guests, ...on: string[]): Promise<void> => {
     const step = { do: what, on };
-    await Promise.all(on.map((name) => handlers[what](redis, memberOf(name), step)));
+    await Promise.all(on.map((name) => handlersByAction[what](redis, memberOf(name), step)));
   };
   /** Returns the recorded changes that contain this string, in order. */
   const those = ({ ran }: Guests, what: string): string[] => ran.filter((line) => line.includes(what));
@@ -564,7 +564,7 @@ describe("redis steps", () => {
         all.servers["db-3-2"]!.answers = 0;
         all.servers["db-3-1"]!.down = Date.now();
         const step = { do: "restart" as const, on: ["db-3-2"], argument: "silent" };
-        await rejects(handlers.restart(all.redis, all.memberOf("db-3-2"), step), {
+        await rejects(handlersByAction.restart(all.redis, all.memberOf("db-3-2"), step), {
           name: "Refused",
           message: /Seen: db-3-1 does not respond, and db-3-2 may have to take over from it/,
         });
@@ -576,7 +576,7 @@ describe("redis steps", () => {
         const all = guests(six);
         for (const name of ["db-3-1", "db-3-2"]) all.servers[name]!.answers = 0;
         const step = { do: "restart" as const, on: ["db-3-2"], argument: "silent" };
-        const running = handlers.restart(all.redis, all.memberOf("db-3-2"), step);
+        const running = handlersByAction.restart(all.redis, all.memberOf("db-3-2"), step);
         await endsOnlyAfter(running, () => {
           all.servers["db-3-1"]!.answers = Infinity;
         });
@@ -679,7 +679,7 @@ describe("redis steps", () => {
         const all = guests(six);
         const { "db-2-1": primary, "db-2-2": follower } = all.servers;
         primary!.answers = 0;
-        const running = handlers.restart(all.redis, all.memberOf("db-2-1"), {
+        const running = handlersByAction.restart(all.redis, all.memberOf("db-2-1"), {
           do: "restart",
           on: ["db-2-1"],
           argument: "silent",

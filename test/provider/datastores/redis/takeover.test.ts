@@ -1,10 +1,10 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import type { RedisContext } from "../../../../provider/datastores/redis/cluster/client";
-import { unownedOpenSlots } from "../../../../provider/datastores/redis/cluster/nodes";
+import { migratingSlotsWithoutOwner } from "../../../../provider/datastores/redis/cluster/nodes";
 import type { Action } from "../../../../provider/datastores/redis/plan";
-import { report } from "../../../../provider/datastores/redis/report";
+import { reportMemberStatus } from "../../../../provider/datastores/redis/report";
 import { formatSlots } from "../../../../provider/datastores/redis/slots/slots";
-import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
+import { handlersByAction } from "../../../../provider/datastores/redis/actions/handlers";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster } from "../../../support/cluster";
 import { canHaveLab, Lab, until, type Build } from "./lab";
@@ -263,9 +263,10 @@ describe("a Redis slot whose source fails during its migration", function () {
         if (build === "redis 7.0")
           await until(
             "the taker to know no owner",
-            async () => formatSlots(unownedOpenSlots(await lab.nodes("db-2-1"))) === String(slot) || "it does",
+            async () =>
+              formatSlots(migratingSlotsWithoutOwner(await lab.nodes("db-2-1"))) === String(slot) || "it does",
           );
-        const wrong = async () => (await report(cared(lab), lab.member("db-2-1"))).wrong?.what ?? "";
+        const wrong = async () => (await reportMemberStatus(cared(lab), lab.member("db-2-1"))).wrong?.what ?? "";
         if (build === "redis 7.0")
           match(await wrong(), new RegExp(`^db-2-1 returns CLUSTERDOWN for slots ${slot}, because `));
         else await until("nothing to be wrong", async () => (await wrong()) === "" || wrong());
@@ -474,7 +475,7 @@ describe("a Redis primary that crashes while a replica with a newer version prep
 });
 
 const perform = async (redis: RedisContext, act: Action, name: string): Promise<void> =>
-  handlers[act](
+  handlersByAction[act](
     redis,
     redis.spec.members.find((member) => member.name === name)!,
     { do: act, on: [name] },

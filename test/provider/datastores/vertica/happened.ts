@@ -1,4 +1,4 @@
-import { model as previewModel } from "../../../../provider/datastores/vertica/model";
+import { memberStatusModel as previewModel } from "../../../../provider/datastores/vertica/model";
 import { blank, copied, stop, type Seen } from "./model";
 import { predictionsOf } from "../../../support/predictions";
 

@@ -1,6 +1,6 @@
 import { ok } from "node:assert/strict";
 import fc from "fast-check";
-import { isBootstrapped } from "../../../../provider/datastores/vertica/status";
+import { isDatabaseCreated } from "../../../../provider/datastores/vertica/status";
 import { Refused } from "../../../../provider/errors";
 import { describeSteps as lines } from "../../../../provider/planning/step";
 import { proofs } from "../../../support/invariants";
@@ -34,7 +34,7 @@ proofs<Seen[string]>("vertica", {
   after: (observed, step, members, on) => after(askedOf(members, observed), step, members, on),
   during: (observed, step, members) => during(askedOf(members, observed), step, members),
   isWell,
-  mayServe: (observed) => isBootstrapped(Object.entries(observed)),
+  mayServe: (observed) => isDatabaseCreated(Object.entries(observed)),
   begins: ["bootstrap"],
   alone: ["join", "restart", "leave"],
   isSpare: ({ is }) => is === "down",
@@ -48,7 +48,7 @@ describe("vertica planner, after random member failures", () => {
     let planned = 0;
     const holds = (list: [string, string][]) => {
       const observed = list.map((each) => each.join("=")).reduce(happened, running(named(5)));
-      fc.pre(isBootstrapped(Object.entries(observed)));
+      fc.pre(isDatabaseCreated(Object.entries(observed)));
       try {
         const steps = run({ members: named(5) }, observed);
         planned++;

@@ -1,4 +1,4 @@
-import { model as previewModel } from "../../../../provider/datastores/vertica/model";
+import { memberStatusModel as previewModel } from "../../../../provider/datastores/vertica/model";
 import type { Action } from "../../../../provider/datastores/vertica/plan";
 import {
   reachableMembers,

@@ -1,7 +1,7 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { vertica } from "../../../../provider/datastores/vertica";
 import { nextMajorVersion } from "../../../../provider/datastores/vertica/upgradePaths";
-import { options } from "../../../../provider/datastores/vertica/options";
+import { optionsSchema } from "../../../../provider/datastores/vertica/options";
 import { checkRebalanceSpace } from "../../../../provider/datastores/vertica/rules";
 import { answerOf, goldens } from "../../../support/plans";
 import { asking, happened } from "./happened";
@@ -22,7 +22,7 @@ const least = { version: "24.4.0-0", deb: "/vertica.deb", kSafety: 1 };
 describe("vertica: a preview", () => {
   const members = named(3);
   function previewed(change: object, passwords?: string): string[] {
-    const [was, wanted] = [options.parse(least), options.parse({ ...least, ...change })];
+    const [was, wanted] = [optionsSchema.parse(least), optionsSchema.parse({ ...least, ...change })];
     const observed = Object.entries(predictionsOf(vertica.model).assume(members, {})).map(
       ([name, status]) =>
         [
@@ -56,7 +56,7 @@ describe("vertica: a preview", () => {
 });
 
 describe("vertica's options", () => {
-  const wrong = (change: object) => JSON.stringify(options.safeParse({ ...least, ...change }).error?.issues);
+  const wrong = (change: object) => JSON.stringify(optionsSchema.safeParse({ ...least, ...change }).error?.issues);
 
   it("refuse Eon mode by name", () => match(wrong({ configuration: { DepotOperationsForQuery: "ALL" } }), /Eon mode/));
   it("refuse a parameter that the package manages", () =>

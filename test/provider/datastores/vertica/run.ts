@@ -1,15 +1,15 @@
 import { deepEqual, ok } from "node:assert/strict";
-import { plan } from "../../../../provider/datastores/vertica/plan";
+import { planClusterChanges } from "../../../../provider/datastores/vertica/plan";
 import type { Step } from "../../../../provider/planning/step";
-import { noServerChanges, type Desired } from "../../../../provider/planning/spec";
+import { noServerChanges, type DesiredClusterState } from "../../../../provider/planning/spec";
 import { after, safetyOf, type Seen } from "./model";
 
 /** Returns the steps of a whole run, which observes again after each plan, at most three times. */
-export function run(spec: Desired, observed: Seen): Step[] {
+export function run(spec: DesiredClusterState, observed: Seen): Step[] {
   const steps: Step[] = [];
   let now = observed;
   for (let round = 0; round < 3; round++) {
-    const next = plan(round === 0 ? spec : { ...spec, pending: noServerChanges }, now).filter(
+    const next = planClusterChanges(round === 0 ? spec : { ...spec, pending: noServerChanges }, now).filter(
       ({ on }) => on.length > 0,
     );
     now = next.reduce((before, step) => after(before, step, spec.members), now);

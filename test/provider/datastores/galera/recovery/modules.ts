@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import execa from "execa";
-import { agentFiles } from "../../../../../provider/datastores/galera/recovery/agent";
+import { renderRecoveryAgentFiles } from "../../../../../provider/datastores/galera/recovery/agent";
 import type { GaleraGuest } from "../../../../../provider/datastores/galera/guest";
 import { mariadb } from "../../../../../provider/datastores/galera/vendors/vendor";
 
@@ -12,7 +12,7 @@ export class Modules {
 
   /** `edit` changes their text, to show that a test notices a defect. */
   constructor(edit = (text: string): string => text) {
-    for (const { path, text } of agentFiles({ vendor: mariadb } as GaleraGuest, { name: "db-1" }))
+    for (const { path, text } of renderRecoveryAgentFiles({ vendor: mariadb } as GaleraGuest, { name: "db-1" }))
       if (path.endsWith(".py")) writeFileSync(join(this.folder, basename(path)), edit(text));
   }
 

@@ -2,10 +2,10 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import fc from "fast-check";
 import { classifyDataDirectory } from "../../../../../provider/datastores/galera/recovery/data";
 import { plan } from "../../../../../provider/datastores/galera/plan";
-import { chooseClusterStart } from "../../../../../provider/datastores/galera/recovery/origin";
+import { chooseBootstrapMember } from "../../../../../provider/datastores/galera/recovery/origin";
 import {
-  isKnownUuid,
-  hasRecoverablePosition,
+  isNonZeroUuid,
+  hasRecoverableSeqno,
   type DataDirectoryState,
   type Status,
 } from "../../../../../provider/datastores/galera/status";
@@ -38,10 +38,10 @@ type Disk = typeof disks extends fc.Arbitrary<infer T> ? T : never;
 function sightOf({ files, found, marks }: Disk): Status {
   const data = classifyDataDirectory(files, marks.hasHadData);
   const isFound =
-    hasRecoverablePosition(data) &&
+    hasRecoverableSeqno(data) &&
     data.seqno < 0 &&
-    isKnownUuid(found.uuid) &&
-    (found.uuid === data.uuid || !isKnownUuid(data.uuid));
+    isNonZeroUuid(found.uuid) &&
+    (found.uuid === data.uuid || !isNonZeroUuid(data.uuid));
   return {
     is: "down",
     data: (isFound ? { ...data, ...found } : data) as DataDirectoryState,
@@ -99,7 +99,7 @@ describe("the member that Galera's recovery agent chooses", function () {
         counts.unfit += 1;
         continue;
       }
-      const start = orRefused(() => chooseClusterStart(Object.entries(observed)));
+      const start = orRefused(() => chooseBootstrapMember(Object.entries(observed)));
       deepEqual(opens, start ? [start.on] : [], context);
       const [first] = orRefused(() => plan({ members: Object.keys(observed) }, observed)) ?? [];
       equal(first && `${first.do} ${first.on.join()}`, start && `recover ${start.on}`, context);

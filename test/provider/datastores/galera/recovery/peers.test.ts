@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { connect } from "node:tls";
 import type execa from "execa";
-import type { Authority } from "../../../../../provider/document/inputs";
+import type { CertificateAuthority } from "../../../../../provider/document/inputs";
 import { newAuthority, newLeafCertificate } from "../../../../../provider/security/certificates";
 import { modulesOfSuite } from "./modules";
 
@@ -16,12 +16,12 @@ peers.serve(listener, sys.argv[1], lambda: {"name": "db-1"})`;
 
 describe("the connections between Galera's recovery agents", () => {
   const modules = modulesOfSuite();
-  let first: Authority;
-  let second: Authority;
+  let first: CertificateAuthority;
+  let second: CertificateAuthority;
   let server: execa.ExecaChildProcess;
   let port: number;
 
-  async function certify(name: string, signer: Authority, trusted: Authority[]): Promise<void> {
+  async function certify(name: string, signer: CertificateAuthority, trusted: CertificateAuthority[]): Promise<void> {
     const folder = join(modules().folder, name);
     const { certificate, key } = await newLeafCertificate(signer, name, "198.18.0.11");
     mkdirSync(folder, { recursive: true });
@@ -48,7 +48,7 @@ describe("the connections between Galera's recovery agents", () => {
   after(() => server.kill());
 
   it("carry a report at every stage of a rotation of the authority, without a restart", async () => {
-    const stages: [Authority, Authority[]][] = [
+    const stages: [CertificateAuthority, CertificateAuthority[]][] = [
       [first, [first, second]],
       [second, [second, first]],
       [second, [second]],

@@ -1,13 +1,13 @@
-import { flavorOf } from "../document/servers";
-import { volumeArgument, volumeOf } from "../document/volumes";
+import { requestedFlavorOf } from "../document/servers";
+import { volumeArgumentName, requestedVolumeOf } from "../document/volumes";
 import type { MemoryRequirement } from "../guest/machine";
-import type { Facts, Named } from "../index";
-import { uniqueMatch, type ClusterRequest, type CheckFailures } from "./asked";
+import type { CloudFacts, LookupResult } from "../index";
+import { resourceIfUniqueMatch, type ClusterRequest, type CheckFailures } from "./clusterRequest";
 
 type Servers = ClusterRequest["servers"];
 
 /** The servers that a change creates, resizes or rebuilds, with the data needed to check them against the cloud. */
-export interface ResourceRequest {
+export interface CloudResourceRequest {
   servers: Servers;
   /** The previous server settings. Undefined for a new cluster. */
   previousServers?: Servers;
@@ -15,7 +15,7 @@ export interface ResourceRequest {
   created: string[];
   /** The members whose servers get a different flavor or image. */
   changed: string[];
-  facts: Facts;
+  facts: CloudFacts;
   /** The minimum memory that a member needs. */
   memory?: MemoryRequirement;
 }
@@ -24,7 +24,7 @@ export interface ResourceRequest {
  * Checks that the requested image, flavors, networks, zones and volume types exist and are usable. Reports only the
  * first failure for each argument.
  */
-export function checkCloudResources(request: ResourceRequest): CheckFailures {
+export function checkCloudResources(request: CloudResourceRequest): CheckFailures {
   const { created, changed } = request;
   const members = [...new Set([...created, ...changed])];
   const failures = members.flatMap((member) => [...checkFlavor(request, member), ...checkPlacement(request, member)]);
@@ -34,14 +34,14 @@ export function checkCloudResources(request: ResourceRequest): CheckFailures {
   return failures.filter(({ property }, index) => failures.findIndex((each) => each.property === property) === index);
 }
 
-const checkImage = ({ servers: { image }, facts }: ResourceRequest): CheckFailures =>
+const checkImage = ({ servers: { image }, facts }: CloudResourceRequest): CheckFailures =>
   checkLookup("image", { kind: "image", name: image }, facts.images[image]);
 
 /** Returns a failure if a name matches no cloud resource or several, or if the lookup failed. */
 function checkLookup<T extends object>(
   property: string,
   { kind, name }: { kind: string; name: string },
-  found: Named<T> | undefined,
+  found: LookupResult<T> | undefined,
 ): CheckFailures {
   const quoted = JSON.stringify(name);
   const listHint = `Run \`openstack ${kind} list\` to see`;
@@ -61,9 +61,9 @@ function checkLookup<T extends object>(
 const argumentNameFor = ({ memberOverrides }: Servers, member: string, key: string): string =>
   key in (memberOverrides?.[member] ?? {}) ? `memberOverrides.${member}.${key}` : key;
 
-function checkFlavor(request: ResourceRequest, member: string): CheckFailures {
+function checkFlavor(request: CloudResourceRequest, member: string): CheckFailures {
   const { servers, facts } = request;
-  const name = flavorOf(servers, member)!;
+  const name = requestedFlavorOf(servers, member)!;
   const property = argumentNameFor(servers, member, "flavor");
   const reasons = [checkFlavorSize(request, name), checkDiskShrink(request, member, name)].filter(
     (reason) => reason !== undefined,
@@ -75,9 +75,9 @@ function checkFlavor(request: ResourceRequest, member: string): CheckFailures {
 }
 
 /** Returns the reason why a flavor cannot boot the image, or is too small for the database. */
-function checkFlavorSize({ servers, facts, memory }: ResourceRequest, name: string): string | undefined {
-  const flavor = uniqueMatch(facts.flavors[name]);
-  const image = uniqueMatch(facts.images[servers.image]);
+function checkFlavorSize({ servers, facts, memory }: CloudResourceRequest, name: string): string | undefined {
+  const flavor = resourceIfUniqueMatch(facts.flavors[name]);
+  const image = resourceIfUniqueMatch(facts.images[servers.image]);
   if (!flavor) return undefined;
   // Nova's zero_disk_flavor policy allows only administrators to boot such a flavor from an image.
   if (flavor.disk === 0)
@@ -100,13 +100,13 @@ function checkFlavorSize({ servers, facts, memory }: ResourceRequest, name: stri
 
 /** Returns an error message if resizing an existing server to this flavor would shrink its root disk. */
 function checkDiskShrink(
-  { previousServers: was, created, facts }: ResourceRequest,
+  { previousServers: was, created, facts }: CloudResourceRequest,
   member: string,
   name: string,
 ): string | undefined {
-  const previousName = was && !created.includes(member) ? flavorOf(was, member) : undefined;
-  const previous = uniqueMatch(previousName === undefined ? undefined : facts.flavors[previousName]);
-  const flavor = uniqueMatch(facts.flavors[name]);
+  const previousName = was && !created.includes(member) ? requestedFlavorOf(was, member) : undefined;
+  const previous = resourceIfUniqueMatch(previousName === undefined ? undefined : facts.flavors[previousName]);
+  const flavor = resourceIfUniqueMatch(facts.flavors[name]);
   if (!flavor || !previous || flavor.disk >= previous.disk) return undefined;
   return (
     `cannot resize ${member} from ${previousName} (${previous.disk} GiB of disk) to ${name} (${flavor.disk} GiB), ` +
@@ -116,7 +116,7 @@ function checkDiskShrink(
 }
 
 /** Checks the networks and the availability zone of a member whose server is to be created. */
-function checkPlacement({ servers, created, facts }: ResourceRequest, member: string): CheckFailures {
+function checkPlacement({ servers, created, facts }: CloudResourceRequest, member: string): CheckFailures {
   if (!created.includes(member)) return [];
   const { networks = [], zone } = servers.memberOverrides?.[member] ?? {};
   const failures = checkNetwork("network", servers.network, facts);
@@ -126,9 +126,9 @@ function checkPlacement({ servers, created, facts }: ResourceRequest, member: st
   return failures;
 }
 
-function checkNetwork(property: string, name: string, { networks }: Facts): CheckFailures {
+function checkNetwork(property: string, name: string, { networks }: CloudFacts): CheckFailures {
   const failures = checkLookup(property, { kind: "network", name }, networks[name]);
-  const network = uniqueMatch(networks[name]);
+  const network = resourceIfUniqueMatch(networks[name]);
   if (!network || network.subnets.includes(4)) return failures;
   const missingSubnet = network.subnets.length > 0 ? "IPv4 subnet" : "subnet";
   return [
@@ -139,16 +139,16 @@ function checkNetwork(property: string, name: string, { networks }: Facts): Chec
   ];
 }
 
-function checkVolumeType({ servers, facts: { volumeTypes } }: ResourceRequest, member: string): CheckFailures {
-  const { type: volumeType } = volumeOf(servers, member);
+function checkVolumeType({ servers, facts: { volumeTypes } }: CloudResourceRequest, member: string): CheckFailures {
+  const { type: volumeType } = requestedVolumeOf(servers, member);
   // Cinder also accepts an ID.
   const isId = volumeType !== undefined && /^[0-9a-f-]{32,36}$/.test(volumeType);
   if (volumeType === undefined || isId || !volumeTypes || volumeTypes.includes(volumeType)) return [];
   const reason = `cannot find the volume type ${JSON.stringify(volumeType)}. Run \`openstack volume type list\` to see the available ones`;
-  return [{ property: volumeArgument(servers, member, "type"), reason }];
+  return [{ property: volumeArgumentName(servers, member, "type"), reason }];
 }
 
-function checkZones({ servers, facts: { zones: available } }: ResourceRequest): CheckFailures {
+function checkZones({ servers, facts: { zones: available } }: CloudResourceRequest): CheckFailures {
   const zones = servers.availabilityZones?.filter((zone) => available && !available.includes(zone)) ?? [];
   return zones.length > 0 ? [{ property: "availabilityZones", reason: missingZoneMessage(zones, available!) }] : [];
 }

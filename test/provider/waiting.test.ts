@@ -1,5 +1,5 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
-import { eventually } from "../../provider/eventually";
+import { waitUntil } from "../../provider/waiting";
 import { fast } from "../support/clock";
 
 describe("eventually", () => {
@@ -17,19 +17,19 @@ describe("eventually", () => {
 
   it("ends when the check holds", async () => {
     const { check, looks } = answers(["no", "no", true]);
-    await eventually("peace", { seconds: 60, every: 1 }, check);
+    await waitUntil("peace", { seconds: 60, every: 1 }, check);
     equal(looks(), 3);
   });
 
   it("requires `steady` consecutive successes", async () => {
     const { check, looks } = answers([true, true, "flapped", true, true, true, "never asked"]);
-    await eventually("peace", { seconds: 60, every: 1, steady: 3 }, check);
+    await waitUntil("peace", { seconds: 60, every: 1, steady: 3 }, check);
     equal(looks(), 6);
   });
 
   it("fails at the deadline with the description, the duration and the last result", async () => {
     const { check, looks } = answers(["first", "second", "third", "fourth"], 10);
-    await rejects(eventually("peace", { seconds: 30, every: 1 }, check), {
+    await rejects(waitUntil("peace", { seconds: 30, every: 1 }, check), {
       name: "TimedOut",
       message: "waited 30 s for peace; last seen: third",
     });
@@ -38,13 +38,13 @@ describe("eventually", () => {
 
   it("times out on a flapping check", async () => {
     const { check } = answers([true, "flapped", true, "flapped", true, "flapped"], 10);
-    await rejects(eventually("peace", { seconds: 30, every: 1, steady: 2 }, check), { name: "TimedOut" });
+    await rejects(waitUntil("peace", { seconds: 30, every: 1, steady: 2 }, check), { name: "TimedOut" });
   });
 
   it("logs the description and the last result about every ten seconds", async () => {
     const said: string[] = [];
     const { check } = answers([...Array.from({ length: 9 }, (_, index) => `look ${index + 1}`), true], 4);
-    await eventually("peace", { seconds: 600, every: 1, log: (line) => said.push(line) }, check);
+    await waitUntil("peace", { seconds: 600, every: 1, log: (line) => said.push(line) }, check);
     deepEqual(said, [
       "waiting for peace: look 3 (12 s)",
       "waiting for peace: look 6 (24 s)",
@@ -55,7 +55,7 @@ describe("eventually", () => {
   it("keeps waiting while there is progress", async () => {
     const { check, looks } = answers([...Array.from({ length: 50 }, () => "no"), true], 20);
     let received = 0;
-    await eventually("peace", { seconds: 60, every: 1, progress: async () => ({ "MiB received": received++ }) }, check);
+    await waitUntil("peace", { seconds: 60, every: 1, progress: async () => ({ "MiB received": received++ }) }, check);
     equal(looks(), 51);
   });
 
@@ -63,7 +63,7 @@ describe("eventually", () => {
     const { check } = answers(["no"], 20);
     const course = [1, 2, 3, 4, 5];
     await rejects(
-      eventually(
+      waitUntil(
         "peace",
         { seconds: 60, every: 1, progress: async () => ({ "MiB received": course.shift() ?? 5 }) },
         check,
@@ -79,7 +79,7 @@ describe("eventually", () => {
     const { check } = answers(["no"], 20);
     let looks = 0;
     await rejects(
-      eventually("peace", { seconds: 100, every: 1, progress: async () => ({ "MiB received": looks++ % 4 }) }, check),
+      waitUntil("peace", { seconds: 100, every: 1, progress: async () => ({ "MiB received": looks++ % 4 }) }, check),
       { name: "TimedOut", message: /3 MiB received, with no progress for 100 s$/ },
     );
   });
@@ -88,7 +88,7 @@ describe("eventually", () => {
     const looks: number[] = [];
     await fast(async () => {
       const began = Date.now();
-      await eventually("peace", { seconds: 60, steady: 3 }, async () => {
+      await waitUntil("peace", { seconds: 60, steady: 3 }, async () => {
         looks.push(Date.now() - began);
         return Date.now() - began >= 20_000 || "war";
       });
@@ -101,7 +101,7 @@ describe("eventually", () => {
   it("fails immediately if the check throws", async () => {
     let looks = 0;
     await rejects(
-      eventually("peace", { seconds: 60, every: 1 }, async () => {
+      waitUntil("peace", { seconds: 60, every: 1 }, async () => {
         looks += 1;
         throw new Error("war");
       }),

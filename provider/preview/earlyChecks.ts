@@ -1,13 +1,13 @@
 import { runtime } from "@pulumi/pulumi";
-import { changedProperties, type ClusterDocument, type RawProperties } from "../document/changes";
-import { validateChange } from "./refusals";
-import { checkForbiddenChange, needsNoMemberAccess, formatPlanRefusal, wasRefreshed } from "./diff";
+import { changedProperties, type ClusterPlanningInputs, type RawProperties } from "../document/changes";
+import { validateClusterChange } from "./refusals";
+import { checkForbiddenChange, canUpdateWithoutSsh, formatPlanRefusal, wasClusterRefreshed } from "./diff";
 import { previewPlan } from "./previewPlan";
-import type { Before } from "../index";
+import type { PreviousStackState } from "../index";
 import type { Outputs } from "../document/inputs";
-import { entriesAfter, entriesOf, interruptedRuns, type Journal } from "../document/journal";
+import { entriesAfterRevision, allJournalEntries, interruptedRuns, type Journal } from "../document/journal";
 import { toPlainJson } from "../document/unknowns";
-import { volumeOf } from "../document/volumes";
+import { requestedVolumeOf } from "../document/volumes";
 
 /** The members and server settings that a cluster requests. They are known before any of its resources exists. */
 interface EarlyRequest {
@@ -25,8 +25,8 @@ interface EarlyRequest {
  * The Cluster resource makes the same checks, but Pulumi updates it last. With `--skip-preview`, the servers would
  * already have changed by then.
  */
-export async function checkChangeEarly(
-  before: Before,
+export async function checkChangeBeforeProvisioning(
+  before: PreviousStackState,
   request: EarlyRequest,
   document: RawProperties,
 ): Promise<string | undefined> {
@@ -36,11 +36,11 @@ export async function checkChangeEarly(
   if (renameRefusal !== undefined) return renameRefusal;
   const news = predictInputs(before, olds, request, document);
   // After a failed run, the engine compares against the inputs of the last successful run, which are unknown here.
-  const [firstFailure] = olds.status !== "failed" ? await validateChange(olds, news) : [];
+  const [firstFailure] = olds.status !== "failed" ? await validateClusterChange(olds, news) : [];
   if (firstFailure) return `${firstFailure.property}: ${firstFailure.reason}`;
   const keys = changedProperties(olds, news);
   const forbidden = checkForbiddenChange(olds, news, keys) ?? checkReplaceAfterInterruption(olds, news, request);
-  return forbidden ?? (wasRefreshed(olds.owner.cluster) ? undefined : checkAgainstStoredState(olds, news, keys));
+  return forbidden ?? (wasClusterRefreshed(olds.owner.cluster) ? undefined : checkAgainstStoredState(olds, news, keys));
 }
 
 /**
@@ -68,15 +68,17 @@ function checkReplaceAfterInterruption(
  *
  * `registered` is the request of the last run that started.
  */
-export function checkRemovalOfUnguardedMembers(
-  before: Before,
+export function checkRemovalAfterInterruptedAdd(
+  before: PreviousStackState,
   registered: Partial<EarlyRequest>,
   request: EarlyRequest,
 ): string | undefined {
   const { known } = (before.cluster ?? {}) as Partial<Outputs>;
   const { members = [], servers = {} } = registered;
   if (known === undefined || before.attached === undefined) return undefined;
-  const added = members.filter((name) => volumeOf(servers, name).size !== 0 && !known.some((old) => old.name === name));
+  const added = members.filter(
+    (name) => requestedVolumeOf(servers, name).size !== 0 && !known.some((old) => old.name === name),
+  );
   const dropped = added.filter((name) => !request.members.includes(name));
   // The cluster's update begins only when all volumes are attached.
   if (dropped.length === 0 || !added.every((name) => before.attached!.includes(name))) return undefined;
@@ -89,8 +91,8 @@ export function checkRemovalOfUnguardedMembers(
 /** Returns an error message if planning the change from the member statuses in Pulumi's state is refused. */
 function checkAgainstStoredState(olds: Outputs, news: RawProperties, keys: string[]): string | undefined {
   // A member may have recovered since the state was stored, so never block a run that only resumes or repairs.
-  if (keys.length === 0 || needsNoMemberAccess(olds, news, keys)) return undefined;
-  const { refused } = previewPlan(olds, news as unknown as ClusterDocument);
+  if (keys.length === 0 || canUpdateWithoutSsh(olds, news, keys)) return undefined;
+  const { refused } = previewPlan(olds, news as unknown as ClusterPlanningInputs);
   return refused && formatPlanRefusal(olds.owner.cluster, refused);
 }
 
@@ -101,11 +103,11 @@ function checkClusterName(
   { cluster }: EarlyRequest,
 ): string | undefined {
   if (owner.cluster === cluster) return undefined;
-  return `${cannotRenameMessage(resource, owner.cluster, cluster)}. The existing servers are ${members.map(({ name }) => name).join(", ")}`;
+  return `${cannotRenameClusterMessage(resource, owner.cluster, cluster)}. The existing servers are ${members.map(({ name }) => name).join(", ")}`;
 }
 
 /** Returns the error message for an attempt to rename an existing cluster, with advice on the `aliases` option. */
-export function cannotRenameMessage(resource: string, previousName: string, cluster: string): string {
+export function cannotRenameClusterMessage(resource: string, previousName: string, cluster: string): string {
   const remedy = previousName === resource ? "Remove `aliases`" : `Set \`aliases: [{ name: "${previousName}" }]\``;
   return `name: cannot rename the cluster of ${resource} from ${previousName} to ${cluster}, because it would get new, empty servers. ${remedy}`;
 }
@@ -114,7 +116,12 @@ export function cannotRenameMessage(resource: string, previousName: string, clus
  * Refuses to create a cluster that is probably an existing one whose resource was renamed or moved without an alias.
  * Pulumi treats a resource with a different name or parent type as a new one.
  */
-export function checkAccidentalRecreation({ resource, cluster, elsewhere, dropped }: Before): string | undefined {
+export function checkAccidentalRecreation({
+  resource,
+  cluster,
+  elsewhere,
+  dropped,
+}: PreviousStackState): string | undefined {
   if (dropped !== undefined)
     return (
       `name: cannot create ${resource}, because the protected cluster ${dropped} is missing from the program or is declared much later. ` +
@@ -135,7 +142,7 @@ export function checkAccidentalRecreation({ resource, cluster, elsewhere, droppe
  * Refuses to continue if Pulumi's state lists the members' servers under unexpected resource names. This happens after
  * an interrupted rename, and Pulumi would then create duplicate servers.
  */
-function checkServerResourceNames({ servers }: Before, { owner, members }: Outputs): string | undefined {
+function checkServerResourceNames({ servers }: PreviousStackState, { owner, members }: Outputs): string | undefined {
   const misnamed = members
     .map(({ name, server }) => servers[server] ?? name)
     .filter((name, index) => name !== members[index]!.name);
@@ -151,7 +158,7 @@ function checkServerResourceNames({ servers }: Before, { owner, members }: Outpu
 
 /** Predicts the inputs of the Cluster resource. Servers and volumes that do not exist yet get unknown values. */
 function predictInputs(
-  { servers, volumes, journal }: Before,
+  { servers, volumes, journal }: PreviousStackState,
   olds: Outputs,
   request: EarlyRequest,
   document: RawProperties,
@@ -173,6 +180,6 @@ function predictInputs(
     rootPassword: document.rootPassword ?? olds.rootPassword,
     members,
     servers: request.servers,
-    unfinished: journal && entriesAfter(olds.revision, entriesOf(journal as Journal)),
+    unfinished: journal && entriesAfterRevision(olds.revision, allJournalEntries(journal as Journal)),
   });
 }

@@ -1,6 +1,6 @@
 import type { dynamic } from "@pulumi/pulumi";
 import type { VolumeSpec } from "../document/volumes";
-import type { Named } from "../index";
+import type { LookupResult } from "../index";
 
 /** The cloud resources that a cluster requests. */
 export interface ClusterRequest {
@@ -27,5 +27,5 @@ export interface ClusterRequest {
 export type CheckFailures = dynamic.CheckFailure[];
 
 /** Returns the cloud resource that a name lookup found, or undefined unless it found exactly one. */
-export const uniqueMatch = <T extends object>(found: Named<T> | undefined): T | undefined =>
+export const resourceIfUniqueMatch = <T extends object>(found: LookupResult<T> | undefined): T | undefined =>
   typeof found === "object" && !("unasked" in found) ? (found as T) : undefined;

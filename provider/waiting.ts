@@ -4,7 +4,7 @@ import { TimedOut } from "./errors";
 import { isRunCancelled } from "./interruption";
 
 /** Counters that increase while an operation makes progress, such as `{ "MiB received": 5120 }`. */
-export type Progress = Record<string, number>;
+export type ProgressCounters = Record<string, number>;
 
 export interface WaitOptions {
   /** The timeout in seconds. With `progress`, it counts from the last time that a counter increased. */
@@ -22,11 +22,11 @@ export interface WaitOptions {
    * Measures the operation's progress. The timeout restarts whenever a counter reaches a new maximum. A large transfer
    * can therefore take as long as it needs, but a transfer that keeps starting over still times out.
    */
-  progress?: () => Promise<Progress>;
+  progress?: () => Promise<ProgressCounters>;
 }
 
 /** How often a wait logs its status and measures its progress, in milliseconds. */
-export const waitProgressIntervalMs = 10_000;
+export const progressLogIntervalMs = 10_000;
 
 /** The bounds of the interval between checks, in milliseconds. */
 const pollInterval = { shortest: 200, longest: 1000 };
@@ -39,7 +39,7 @@ const pollDelay = (milliseconds: number): number =>
  * The error for a wait that the user cancelled with Ctrl-C. It is not a timeout, so callers must not treat it as a sign
  * that something hangs.
  */
-export class Interrupted extends Error {
+export class WaitCancelled extends Error {
   override name = "Interrupted";
   constructor(description: string, result: string) {
     super(
@@ -58,7 +58,7 @@ const enclosingWaits = new AsyncLocalStorage<{ failure?: Error }[]>();
  * Use this when a connection drops. A check could mistake that for a database that is not ready yet, and keep polling
  * until the timeout.
  */
-export function failEnclosingWaits(error: Error): void {
+export function abortEnclosingWaits(error: Error): void {
   for (const wait of enclosingWaits.getStore() ?? []) wait.failure ??= error;
 }
 
@@ -74,7 +74,7 @@ async function checkOnce(check: () => Promise<true | string>): Promise<true | st
  * Polls until `check` returns true. While the condition is not met, `check` returns a description of the current state.
  * On a timeout, the error quotes the last description.
  */
-export async function eventually(
+export async function waitUntil(
   description: string,
   { seconds, every, steady = 1, log, progress }: WaitOptions,
   check: () => Promise<true | string>,
@@ -96,10 +96,10 @@ export async function eventually(
     successes = result === true ? successes + 1 : 0;
     if (successes >= steady) return;
     if (isRunCancelled())
-      throw new Interrupted(description, result === true ? "the condition was met, but not yet stable" : result);
+      throw new WaitCancelled(description, result === true ? "the condition was met, but not yet stable" : result);
     if (result !== true) {
       await throwIfLate(result);
-      if (log && Date.now() - lastLoggedAt >= waitProgressIntervalMs) {
+      if (log && Date.now() - lastLoggedAt >= progressLogIntervalMs) {
         lastLoggedAt = Date.now();
         log(`waiting for ${description}: ${result}${tracker.summary} (${secondsSince(startedAt)} s)`);
       }
@@ -112,13 +112,13 @@ export async function eventually(
 class ProgressTracker {
   lastIncreaseAt = Date.now();
   private lastMeasuredAt = this.lastIncreaseAt;
-  private readonly maximums: Progress = {};
+  private readonly maximums: ProgressCounters = {};
 
-  constructor(private readonly progress?: () => Promise<Progress>) {}
+  constructor(private readonly progress?: () => Promise<ProgressCounters>) {}
 
   /** Measures the progress if the interval has passed, or if the wait is about to time out. */
   async measure(isLastChance: boolean): Promise<void> {
-    if (!this.progress || (!isLastChance && Date.now() - this.lastMeasuredAt < waitProgressIntervalMs)) return;
+    if (!this.progress || (!isLastChance && Date.now() - this.lastMeasuredAt < progressLogIntervalMs)) return;
     const counters = Object.entries(await this.progress());
     this.lastMeasuredAt = Date.now();
     const increased = counters.filter(([key, value]) => value > (this.maximums[key] ?? -Infinity));

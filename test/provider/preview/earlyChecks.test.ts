@@ -1,6 +1,6 @@
 import { equal, match } from "node:assert/strict";
-import { runArgumentsOf } from "../../../provider/document/journal";
-import { checkChangeEarly, checkRemovalOfUnguardedMembers } from "../../../provider/preview/before";
+import { pickJournaledArguments } from "../../../provider/document/journal";
+import { checkChangeBeforeProvisioning, checkRemovalAfterInterruptedAdd } from "../../../provider/preview/earlyChecks";
 import { running } from "../datastores/cassandra/model";
 import { all } from "../datastores/galera/model";
 import { known as orders, news } from "../../support/document";
@@ -24,7 +24,7 @@ const { members: _, servers: wanted, ...document } = news;
 
 /** Returns the refusal of a change in the given state, if any. */
 const refused = (change: object, { before = {}, asked = {} }: { before?: object; asked?: object } = {}) =>
-  checkChangeEarly(
+  checkChangeBeforeProvisioning(
     { resource: "invoices", cluster, servers, volumes, ...before },
     { cluster: "invoices", members: names(1, 2, 3), servers: wanted, ...asked },
     { ...document, ...change },
@@ -108,7 +108,7 @@ describe("the early check of a change, before any resource is modified", () => {
 describe("a change after an interrupted run", () => {
   const interrupted = (change: object = {}) => ({
     cluster: { ...cluster, revision: 1 },
-    journal: { revision: 2, current: runArgumentsOf({ ...known, ...change }), earlier: [] },
+    journal: { revision: 2, current: pickJournaledArguments({ ...known, ...change }), earlier: [] },
   });
   const asked = { replace: ["invoices-2"] };
 
@@ -125,7 +125,7 @@ describe("a change after an interrupted run", () => {
     const asking = (members: string[]) => ({ cluster: "invoices", members, servers: wanted });
     const [three, five] = [names(1, 2, 3), names(1, 2, 3, 4, 5)];
     const refusal = (attached: string[] | undefined, members: string[]) =>
-      checkRemovalOfUnguardedMembers(
+      checkRemovalAfterInterruptedAdd(
         { resource: "invoices", cluster, servers, volumes, attached },
         asking(five),
         asking(members),
