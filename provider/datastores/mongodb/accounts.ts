@@ -16,14 +16,14 @@ import {
 } from "./mongosh";
 
 /**
- * Returns whether a member is a config server. A user that is created on the config servers is valid across the
- * cluster. A user that is created on a shard is valid only for direct connections to that shard.
+ * Returns whether a member is a config server. This matters for logins: users created on the config servers work across
+ * the cluster, but users created on a shard work only for direct connections to that shard.
  */
 const isConfigServer = ({ name }: Guest): boolean => roleOf(name) === "config";
 
 /**
- * Returns whether `admin` can log in to a replica set's primary with the desired password. On the config servers, the
- * provider's own user must be able to log in too.
+ * Returns whether the users of a replica set can log in to its primary with the desired passwords. Every set has the
+ * `admin` user. The config servers also have the `datastores` user, with which the provider logs in to routers.
  */
 export async function hasDesiredPasswords({ passwords }: MongoDbContext, primary: Guest): Promise<boolean> {
   if (isConfigServer(primary) && !(await serverAcceptsLogin(primary, providerUserLogin))) return false;

@@ -22,7 +22,7 @@ export function statusWithPendingChange(
     : [];
   return {
     ...fillInMissingVersion(status, options?.was),
-    ...afterMemberChange(status, members),
+    ...markRouterConfigOutdated(status, members),
     ...(settings.length > 0 && { configured: false, settings: [...new Set(settings)].join(", ") }),
     ...(status.is === "up" && settings.length > 0 && { current: false }),
     ...(status.is === "up" && !isRouter(status) && passwords !== undefined && { secured: false, passwords }),
@@ -32,11 +32,11 @@ export function statusWithPendingChange(
 const isRouter = (status: Status): boolean => status.is === "up" && status.state === "routes";
 
 /**
- * Marks a router as needing a new config file when the cluster's member list changes. The router's config file lists
- * the config servers.
+ * Marks a router's config file as outdated if the cluster's members have changed, because that file lists the config
+ * servers.
  */
-const afterMemberChange = (status: Status, haveChanged: boolean): { configured?: false } =>
-  haveChanged && isRouter(status) ? { configured: false } : {};
+const markRouterConfigOutdated = (status: Status, membersChanged: boolean): { configured?: false } =>
+  membersChanged && isRouter(status) ? { configured: false } : {};
 
 function roleFromStatus({ state, sharding }: RunningStatus): Role {
   if (state === "routes") return "router";

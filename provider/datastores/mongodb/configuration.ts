@@ -23,8 +23,8 @@ export const keyFile = `${configDirectory}/keyfile`;
 /** The path of a copy of the server's config file, made at each start. It shows which settings are in effect. */
 export const runningConfigCopyFile = "/run/datastores/options";
 /**
- * While this file exists, a router refuses to start, even after a reboot. Config servers and shard members store the
- * same flag on their data volume instead.
+ * A marker file that keeps a router stopped: while it exists, mongos does not start, even after a reboot. Only routers
+ * use this file. Other members record on their data volume that they must stay stopped.
  */
 export const keepRouterStoppedFile = `${configDirectory}/held`;
 
@@ -43,8 +43,8 @@ export const seedListOf = (members: Member[]): string =>
   `${memberGroupNameOf(members[0]!.name)}/${members.map(hostAndPortOf).join()}`;
 
 /**
- * Returns the first line of the server's config file: a comment with a hash of the user's settings. If the hash has
- * changed since the server started, the server needs a restart.
+ * Returns the first line of the server's config file: a comment with a hash of the user's settings and triggers. A
+ * running server needs a restart if it was started with a different first line.
  */
 export function renderSettingsHashComment(
   { configuration, restartTrigger = "", upgradeTrigger = "" }: Options,

@@ -40,17 +40,18 @@ export function hasLostMajority(set: ReplicaSet): boolean {
 
 /** Returns the members that the user may choose for a forced recovery: the available voters with the newest data. */
 function recoveryCandidates(set: ReplicaSet): string[] {
-  const { newestMember: best, available: there } = tallyVotersIfNoPrimary(set)!;
+  const { newestMember, available } = tallyVotersIfNoPrimary(set)!;
   return namesFromStatuses(
     set.statuses.filter(
-      ([name, status]) => there.includes(name) && formatLastAppliedOptime(status) === formatLastAppliedOptime(best[1]),
+      ([name, status]) =>
+        available.includes(name) && formatLastAppliedOptime(status) === formatLastAppliedOptime(newestMember[1]),
     ),
   );
 }
 
 /**
- * Returns the voting members whose state this run has not read. Those members may still form a majority and accept
- * writes, so a forced reconfiguration could create a second primary.
+ * Returns the voting members for which there is no observed status. They may still be running, form a majority and
+ * accept writes. A forced recovery would then create a second primary.
  */
 const unobservedVoters = (set: ReplicaSet): string[] =>
   tallyVotersIfNoPrimary(set)!.voters.filter((name) => !namesFromStatuses(set.statuses).includes(name));
@@ -70,12 +71,12 @@ export function adviceForLostMajority(set: ReplicaSet): string {
 }
 
 /**
- * Returns the member that the user named in `recovery.from`, to become primary by a forced reconfiguration.
+ * Validates the user's `recovery` argument, and returns the member that a forced recovery should make primary.
  *
- * - Returns undefined if the member's replica set has not lost its majority.
- * - Returns undefined if the state of a voting member has not been read.
+ * - Returns undefined if that member's replica set has not lost its majority.
+ * - Returns undefined if a voting member has no observed status.
  * - Throws if `recovery.evidence`, a hash of the members' optimes, is out of date.
- * - Throws if the member does not have the newest data.
+ * - Throws if the member in `recovery.from` does not have the newest data.
  */
 export function memberToRecoverFrom(recovery: RecoveryDecision | undefined, sets: ReplicaSet[]): string | undefined {
   const set = sets.find(({ name }) => recovery !== undefined && name === memberGroupNameOf(recovery.from));

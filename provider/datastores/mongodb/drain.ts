@@ -23,8 +23,8 @@ interface RemoveShardReply extends CommandReply {
 }
 
 /**
- * Moves all data of a shard to the other shards, then removes it from the cluster. The balancer keeps moving the data
- * if the run is interrupted.
+ * Moves a shard's data to the other shards, then removes the shard from the cluster. If `pulumi up` is interrupted, the
+ * balancer continues to move chunks on its own.
  */
 export const drainShard: ActionHandler = oncePerStepHandler(async (cluster, members, { argument: shard = "" }) => {
   const router = await findRunningRouter(cluster);
@@ -55,7 +55,7 @@ export const drainShard: ActionHandler = oncePerStepHandler(async (cluster, memb
   });
 });
 
-/** Throws if a shard has chunks that are too large for the balancer to move, because its removal would never finish. */
+/** Throws if a shard has jumbo chunks. The balancer cannot move them, so the shard would never finish draining. */
 async function refuseJumboChunks(router: Guest, shard: string): Promise<void> {
   const command = { count: "chunks", $db: "config", query: { shard, jumbo: true } };
   const { n } = requireCommandSuccess(

@@ -19,10 +19,10 @@ import { runReadCommands } from "./mongosh";
 import { stopMembersAndKeepStopped, startMemberWithExistingData } from "./start";
 
 /**
- * Checks a member at the end of a plan.
+ * Performs the last step of a plan: waits until a member is healthy, then updates its markers.
  *
- * - For a router, waits until it reaches all shards. Then deletes the file that keeps the router stopped.
- * - For other members, waits until the replica set is healthy. Then records on each volume that it holds cluster data.
+ * - A router must reach all shards. Its `routerStopMarkerFile` is then deleted.
+ * - Any other member must be in a healthy replica set. The set's volumes are then marked as holding cluster data.
  */
 const verify: ActionHandler = async (cluster, member, { on }) => {
   const guest = await cluster.guest(member.name);

@@ -30,8 +30,8 @@ import { systemdUnitOf } from "./vendor";
 import { setVotingStatus, votingStatusOf } from "./votes";
 
 /**
- * Records on a member's volume that it holds cluster data. From then on, mongod starts at boot, but refuses to start if
- * its data directory is empty.
+ * Marks a member's volume as holding cluster data. Once the volume is marked, mongod starts at boot. It also refuses to
+ * start with an empty data directory.
  */
 export const markVolumeAsHoldingData = async ({ guest, spec }: MongoDbContext, member: Member): Promise<boolean> =>
   writeVolumeMarker(await guest(member.name), spec.owner, member, { hasHadData: true, left: false });
@@ -58,8 +58,8 @@ export const initiateReplicaSet: ActionHandler = async (cluster, member) => {
 };
 
 /**
- * Throws if any member of the replica set other than `first` has data or is already initiated. Initiating `first` would
- * then create a second replica set with the same name.
+ * Checks that it is safe to initiate a replica set on `first`. Throws if another member of the set has data or is
+ * already initiated, because the result would be two replica sets with the same name.
  */
 async function refuseIfOtherMemberHasData(cluster: MongoDbContext, first: Member): Promise<void> {
   const others = replicaSetMembersOf(cluster, first.name).filter((name) => name !== first.name);
@@ -77,8 +77,8 @@ async function refuseIfOtherMemberHasData(cluster: MongoDbContext, first: Member
 }
 
 /**
- * Adds a member to its replica set. The member gets no vote until it has synced all data, because its vote could
- * otherwise elect a primary that is missing an acknowledged write.
+ * Adds a member to its replica set as a non-voting member, and gives it a vote after its initial sync. A voter with
+ * incomplete data could help to elect a primary that is missing an acknowledged write.
  */
 export const joinReplicaSet: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);

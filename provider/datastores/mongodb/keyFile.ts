@@ -7,11 +7,11 @@ import { keyFile, type MongoDbContext } from "./configuration";
 const keyCache = new WeakMap<MongoDbContext["spec"], Promise<string>>();
 
 /**
- * Returns the content of MongoDB's key file, the secret that members use to authenticate to each other. Reads the key
- * from the members, or generates one if no member has it. The result is cached, so all members in a run get the same
- * key.
+ * Returns the secret that members use to authenticate to each other, which is the content of MongoDB's key file.
  *
- * The key is stored only on the members. Losing it is harmless, because no data depends on it.
+ * - The key is read from the members. If no member has one, a new key is generated.
+ * - The result is cached, so that one `pulumi up` gives all members the same key.
+ * - The key is stored only on the members. Losing it is harmless, because no data depends on it.
  */
 export function getOrCreateSharedKey(cluster: MongoDbContext): Promise<string> {
   const key = keyCache.get(cluster.spec) ?? readOrGenerateKey(cluster);

@@ -17,8 +17,8 @@ interface Membership {
 type FillAction = "bootstrap" | "initiate" | "remove" | "join";
 
 /**
- * Plans the cleanup of members that were removed earlier and are now being added again. Their old data is obsolete, so
- * the steps move it aside. Members of a removed shard may still be running, so they are stopped first.
+ * Returns the steps that move obsolete data aside on members that were removed earlier and are now being added again.
+ * If such a member is still running, as can happen when its whole shard was removed, it is stopped first.
  */
 export function planCleanupOfRejoiningMembers(membership: Membership): Step<"leave" | "clean">[] {
   const { sets, sharding, staying } = membership;
@@ -39,9 +39,10 @@ export function planCleanupOfRejoiningMembers(membership: Membership): Step<"lea
 }
 
 /**
- * Returns the surplus members of any shard that was removed and is now being added again with fewer members. The
- * surplus members must stop and move their data aside first. Otherwise their old data would prevent the shard's replica
- * set from being initiated again.
+ * Returns the members that are left over when a removed shard is added again with fewer members. For example, if the
+ * shard had five members and comes back with three, the other two are left over.
+ *
+ * These members must stop and move their data aside, because a replica set is not initiated while any member has data.
  */
 function formerMembers({ sets, sharding, leaving }: Membership): Statuses {
   const isRemoved = (set: ReplicaSet) => set.isShard && sharding !== undefined && !(set.name in sharding.shards);
@@ -66,8 +67,8 @@ export function planReplicaSetJoins({ sets, sharding }: Membership): Step<FillAc
 }
 
 /**
- * Plans the steps that initiate or repair one replica set and add its missing members. Each inner array holds one step,
- * so that the steps run one after another.
+ * Returns the steps that initiate or repair one replica set and add its missing members. The result is a list of rounds
+ * that run in order. Each round has a single step.
  */
 function planFillRounds(set: ReplicaSet): Step<FillAction>[][] {
   const { isShard, primary, statuses, staying } = set;
@@ -100,8 +101,8 @@ function planFillRounds(set: ReplicaSet): Step<FillAction>[][] {
 }
 
 /**
- * Returns the steps that add new shards to the cluster. If a shard is draining but the user wants to keep it after all,
- * its step cancels the removal.
+ * Returns an `add` step for each desired shard that is new or draining. For a draining shard, the step cancels the
+ * removal.
  */
 export const planShardAdditions = ({ sets, sharding }: Membership): Step<"add">[] =>
   sets

@@ -20,14 +20,18 @@ export interface CursorReply<Document> extends CommandReply {
 }
 
 /**
- * How long to wait for MongoDB to answer, in seconds. `probe` applies to read-only commands, and must stay below the 60
- * s limit of `Guest.probe`. `run` applies to commands that change something.
+ * How long to wait for MongoDB to answer, in seconds.
+ *
+ * - `probe` is for read-only commands. It must be below 60, because `Guest.probe` itself times out after 60 seconds.
+ * - `run` is for commands that change something.
  */
 const timeoutSeconds = { probe: 50, run: 150 };
 
 /**
- * The shell code to put before a mongosh command. It sets a temporary home directory, so that mongosh leaves no log or
- * history. It also turns standard input into a pipe, because mongosh opens standard input as `/dev/stdin`.
+ * The shell code to put before a mongosh command. It does two things:
+ *
+ * - It sets a temporary home directory, so that mongosh leaves no log or history.
+ * - It passes standard input through a pipe. Our mongosh scripts open `/dev/stdin`, which fails if that is a socket.
  */
 export const mongoshShellPrefix = `home=$(mktemp -d); trap 'rm -rf "$home"' EXIT; exec < <(cat 2>&-); HOME=$home`;
 
@@ -42,9 +46,10 @@ export const providerUserLogin: Login = { user: providerUserName, source: "admin
 export const administratorLogin = (password: string): Login => ({ user: "admin", password, source: "admin" });
 
 /**
- * Returns the credentials with which the provider logs in to a member. On mongod, it uses the internal `__system` user
- * and the key file, which works even if users are missing or have changed. Routers do not accept `__system`, so there
- * the provider uses its own user.
+ * Returns the credentials with which the provider logs in to a member.
+ *
+ * - On mongod: MongoDB's internal `__system` user. It needs only the key file, so it works whatever other users exist.
+ * - On mongos: the `datastores` user that the provider creates, because routers do not accept `__system`.
  */
 const providerLoginFor = (member: string): Login =>
   memberHasDataVolume(member) ? { user: "__system", source: "local" } : providerUserLogin;
@@ -53,7 +58,10 @@ const providerLoginFor = (member: string): Login =>
 export interface MongoshRequest {
   login?: Login;
   commands: Command[];
-  /** Forces a new login, because an open connection stays authenticated after its password changes. */
+  /**
+   * Reconnects and logs in again before the commands run. Set this to test a password, because an open connection stays
+   * authenticated even after the password has changed.
+   */
   anew?: true;
 }
 

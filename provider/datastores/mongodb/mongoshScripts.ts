@@ -66,7 +66,7 @@ for (let line = nextLine(); line; line = nextLine()) {
 
 /**
  * Returns a mongosh script that reads requests from standard input and prints one line of replies for each. If the
- * server is unreachable, the last reply holds the error.
+ * connection fails, the script skips the request's remaining commands and appends the error to the replies.
  *
  * The script is wrapped in `Function(...)` so that mongosh does not transpile it, which would take a second.
  */

@@ -50,7 +50,7 @@ import { softwareForMember, systemdUnitOf } from "./vendor";
 /** A shell snippet that prints "data" if the data directory below `$root` is not empty. */
 export const detectExistingDataScript = `[ -z "$(ls -A "$root/${dataDirectoryName}" 2>/dev/null)" ] || echo data`;
 
-/** How long to wait for a starting server to find its primary. After that, the server's status is reported as it is. */
+/** How long a status query waits for a server to finish starting and to find its primary. */
 const settleSeconds = 45;
 
 /** Returns a member's current status, covering its packages, volume, data and server. Changes nothing. */
@@ -125,8 +125,8 @@ export async function queryServerState(guest: Guest): Promise<ServerState> {
 }
 
 /**
- * Queries the state of MongoDB on a member. If the server is starting or sees no primary, first waits for that to
- * change, for up to `settleSeconds`.
+ * Queries the state of MongoDB on a member. Waits up to `settleSeconds` while the server is starting or is a secondary
+ * that sees no primary. On a timeout, returns the last state that it read.
  */
 async function queryServerOnceSettled(guest: Guest): Promise<ServerState> {
   let last!: ServerState;

@@ -164,7 +164,10 @@ function planRecovery(chosen: string, context: PlanContext): Step<Action>[] {
   return [{ do: "recover", on: [chosen], note: "discards writes that only the other members had" }, ...laterSteps];
 }
 
-/** Treats each router as if it had a mounted, empty volume, so that the shared planning code needs no special case. */
+/**
+ * Gives each router's status a mounted, empty volume, although routers have none. The planning code that all datastores
+ * share expects every member to have a volume.
+ */
 function withRoutersAsMounted(membership: Membership<Status>): Membership<Status> {
   const emptyVolume = { mounted: true, data: false, hasHadData: false, left: false };
   const asMounted = (statuses: Statuses): Statuses =>
@@ -229,8 +232,8 @@ const downRouters = ({ staying }: PlanContext): string[] =>
   memberNamesWhere(staying, ({ is }, name) => is === "down" && !memberHasDataVolume(name));
 
 /**
- * Returns the stopped routers that can be started now. A router needs a majority of the config servers. The result is
- * therefore empty unless every config server is serving, or is about to start with its data.
+ * Returns the stopped routers, or an empty list if it is too early to start them. A router needs a majority of the
+ * config servers to start. To be safe, every config server must be serving or about to start with its data.
  */
 const startableRouters = (context: PlanContext): string[] =>
   context.staying.every(
@@ -261,8 +264,8 @@ function stopInOrder(members: string[], counted: Statuses): Step<"pause" | "hold
 }
 
 /**
- * Returns placeholders for later steps that cannot be planned in detail until the members' state is read again. A
- * placeholder names an action but no members.
+ * Returns placeholder steps, each of which names an action but no members. They stand for the rest of the plan, which
+ * can be worked out only after the earlier steps have run and the members have been observed again.
  */
 function placeholderSteps(context: PlanContext): Step<Action>[] {
   const { staying, leaving, pending, upgrades, sharding } = context;
@@ -334,8 +337,11 @@ function planFeatureVersionCommit({ desired, staying, upgrades }: PlanContext): 
 }
 
 /**
- * Returns whether a member's stored flags are out of date, so that a `verify` step must update them. The flags record
- * whether the member has had data, was removed, or is kept stopped.
+ * Returns whether the markers on any member need a `verify` step to update them. That is the case if a member:
+ *
+ * - has a volume that is not yet marked as holding cluster data,
+ * - is still marked as removed, or
+ * - is still marked to stay stopped.
  */
 const hasStaleMarkers = ({ guests }: PlanContext): boolean =>
   guests.some(
@@ -343,8 +349,8 @@ const hasStaleMarkers = ({ guests }: PlanContext): boolean =>
   );
 
 /**
- * Returns how many members may be down at once, and the reason to show to the user. The limit is one member per shard,
- * because a replica set of three keeps its majority with one member down.
+ * Returns how many members of the cluster may be down at once, and the reason to show to the user. The limit equals the
+ * number of shards: each shard may have one member down, because a replica set of three then keeps its majority.
  */
 export const maxUnavailableMembers = (members: string[]): { most: number; because: string } => ({
   most: new Set(members.filter((name) => roleOf(name) === "shard").map(memberGroupNameOf)).size,

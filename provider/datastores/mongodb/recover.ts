@@ -8,8 +8,9 @@ import { runCommand } from "./mongosh";
 
 /**
  * Recovers a replica set that has lost its majority, by forcing a reconfiguration that makes `member` the only voter.
- * The other members regain their votes as they rejoin. If they kept their votes, two members with outdated data could
- * elect one of themselves as primary.
+ *
+ * All other members lose their votes, so that members with outdated data cannot elect a primary among themselves. Each
+ * regains its vote when it rejoins.
  */
 export const forceReplicaSetRecovery: ActionHandler = async (cluster, member) => {
   const replicationByMember = await queryReplicationOfMembers(cluster, replicaSetMembersOf(cluster, member.name));

@@ -47,7 +47,7 @@ export interface ReplicationInfo {
   state?: ServerReportedState["state"];
   status: ReplSetStatus;
   config?: ReplicaSetConfig;
-  /** Set if the run has lost its SSH connection to the member. */
+  /** Set if the query failed because the provider's SSH connection to the member dropped. */
   isCutOff?: true;
 }
 

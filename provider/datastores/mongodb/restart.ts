@@ -35,8 +35,8 @@ export const restartMember: ActionHandler = async (cluster, member, step) => {
 };
 
 /**
- * Restarts an unresponsive server with the desired settings, unless it has started to respond again. Does not wait for
- * the replica set to be healthy first.
+ * Restarts an unresponsive server with the desired settings. Does nothing if the server responds again by now. Unlike a
+ * normal restart, this does not wait for a healthy replica set before it stops the server.
  */
 const restartIfSilent: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);

@@ -25,8 +25,8 @@ interface Membership extends BaseMembership<Status> {
 }
 
 /**
- * Runs the safety checks that must pass before any member is changed, such as that no member has a foreign volume.
- * Returns the error of the first check that fails, or undefined.
+ * Runs the safety checks that must pass before any member is changed. For example, no member may have an unrecognized
+ * volume. Returns the error of the first check that fails, or undefined.
  */
 export function checkSafetyRules(membership: Membership): Refused | undefined {
   const { counted, staying, replaced } = membership;
@@ -113,8 +113,9 @@ function checkHasPrimary(set: ReplicaSet): Refused | undefined {
 }
 
 /**
- * Returns an error if a replica set existed before but now has no primary. Initiating it again would put an empty set
- * in place of its data.
+ * Returns an error if a replica set has lost all its data. The plan would initiate such a set again, and the cluster
+ * would continue with an empty set. A set counts as lost if it has no primary, but other sets show that it once
+ * existed.
  */
 function checkNeverHadData(
   { name, isShard, primary, statuses }: ReplicaSet,
@@ -165,8 +166,8 @@ function checkVoterLimit(set: ReplicaSet): Refused | undefined {
 }
 
 /**
- * Returns an error if a major upgrade is requested while the feature compatibility version is behind the installed
- * version. MongoDB cannot open data that is two major versions behind.
+ * Returns an error if a major upgrade is requested before the previous one has raised the feature compatibility
+ * version. The data would then be two major versions behind the new server, which cannot open such data.
  */
 function checkFeatureVersionIsCurrent({ counted, upgrades }: RunningCluster): Refused | undefined {
   const outdated = runningMembers(counted).filter(

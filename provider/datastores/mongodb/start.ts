@@ -28,7 +28,7 @@ import {
 import { memberGroupNameOf, memberHasDataVolume } from "./roles";
 import { softwareForMember, systemdUnitOf } from "./vendor";
 
-/** The time that a replica set gets to elect a primary when a majority of its voters is running. */
+/** How long to wait for a replica set to elect a primary, when a majority of its voters is running. */
 export const electionTimeoutSeconds = 60;
 
 /** Starts a member's server, enables it at boot, and waits until it listens. */
@@ -58,8 +58,8 @@ export async function startServer(cluster: MongoDbContext, member: Member): Prom
 }
 
 /**
- * Starts a member with its existing data, and waits for it to find a primary. A timeout of that wait is not an error,
- * because the next round of planning deals with a replica set that has no primary.
+ * Starts a member with its existing data, and waits for it to find a primary. Does not throw if no primary appears in
+ * time, because the next round of planning handles a replica set without a primary.
  */
 export const startMemberWithExistingData: ActionHandler = async (cluster, member) => {
   if (!memberHasDataVolume(member.name)) return startServer(cluster, member);
@@ -91,8 +91,8 @@ export const startMemberWithExistingData: ActionHandler = async (cluster, member
 export const stopServer = (guest: Guest): Promise<string> => guest.run(sh`systemctl stop ${systemdUnitOf(guest.name)}`);
 
 /**
- * Stops MongoDB on the step's members and keeps it stopped. A flag is written on each member before the stop, so that a
- * reboot cannot start MongoDB again.
+ * Stops MongoDB on the step's members and keeps it stopped. Before the stop, each member gets a marker on disk that
+ * prevents MongoDB from starting after a reboot.
  */
 export const stopMembersAndKeepStopped: ActionHandler = oncePerStepHandler(async (cluster, members) => {
   const sets = new Set(

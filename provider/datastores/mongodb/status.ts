@@ -37,9 +37,9 @@ export interface ServerReportedState {
   state: "primary" | "secondary" | "syncing" | "removed" | "new" | "routes";
   /** MongoDB's replica set ID, which is stored with the data. */
   set?: string;
-  /** The voting members of the replica set. The server itself is listed either here or in `others`. */
+  /** The voting members of the replica set, including this server if it has a vote. */
   voters: string[];
-  /** The non-voting members of the replica set. */
+  /** The non-voting members of the replica set, including this server if it has no vote. */
   others: string[];
   /** The members that this server cannot reach. Set only on a primary. */
   away?: string[];

@@ -14,12 +14,13 @@ import { memberHasDataVolume, roleOf } from "./roles";
 import { serverBinaryOf, softwareForMember } from "./vendor";
 
 /**
- * Renders the systemd unit for a member's mongod or mongos. The packaged units are not enough: there is none for
- * mongos, and the one for mongod does not signal readiness. This unit stays `activating` until the server listens. A
- * router listens only after it has reached the config servers.
+ * Renders the systemd unit for a member's mongod or mongos. The packages have no unit for mongos, and their unit for
+ * mongod does not signal readiness.
  *
- * The unit does not disable glibc's restartable sequences (rseq). If it did, MongoDB 8 would register its own, and
- * would then fail to start on Linux 6.19 (SERVER-121912).
+ * This unit stays `activating` until the server listens. A router listens only after it has reached the config servers.
+ *
+ * Do not copy `GLIBC_TUNABLES=glibc.pthread.rseq=0` from the packaged unit. With that setting, MongoDB 8 registers its
+ * own restartable sequences (rseq), and then fails to start on Linux 6.19 (SERVER-121912).
  */
 const renderUnit = (member: string, user: string, extraSettings: string[]): string => `[Unit]
 Description=MongoDB

@@ -24,11 +24,11 @@ export function votingStatusOf({ members }: ReplicaSetConfig, member: Member): V
 function withVotingStatus(
   { term: _, ...config }: ReplicaSetConfig,
   member: Member,
-  setVotingStatus: VotingStatus,
+  desired: VotingStatus,
 ): ReplicaSetConfig {
   const host = hostAndPortOf(member);
   const others = config.members.filter((entry) => entry.host !== host);
-  const votes = setVotingStatus === "with a vote" ? 1 : 0;
+  const votes = desired === "with a vote" ? 1 : 0;
   const memberEntry: ReplicaSetConfigMember = {
     _id: Math.max(...config.members.map(({ _id }) => _id)) + 1,
     ...config.members.find((entry) => entry.host === host),
@@ -37,7 +37,7 @@ function withVotingStatus(
   return {
     ...config,
     version: config.version + 1,
-    members: setVotingStatus === "none" ? others : [...others, memberEntry],
+    members: desired === "none" ? others : [...others, memberEntry],
   };
 }
 
@@ -51,9 +51,10 @@ const transientErrorCodes = [
 ];
 
 /**
- * Reconfigures a replica set so that a member has a vote, has no vote, or is removed. The reconfiguration is never
- * forced. Returns once it is committed: a majority of the voters has the new configuration and all earlier acknowledged
- * writes. `viaMember` names a reachable member of the set.
+ * Reconfigures a replica set so that a member has a vote, has no vote, or is removed. Never uses `force`.
+ *
+ * Waits until the new configuration is committed, which means that a majority of the voters has it and all earlier
+ * acknowledged writes. If `member` is unreachable, pass a reachable member of the same set as `viaMember`.
  */
 export async function setVotingStatus(
   cluster: MongoDbContext,
