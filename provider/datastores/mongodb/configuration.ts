@@ -97,7 +97,9 @@ function expandDottedKeys(settings: Record<string, unknown>): object {
     for (const part of parts.slice(0, -1)) {
       parent[part] ??= newSection();
       if (typeof parent[part] !== "object")
-        throw new Error(`configuration: cannot set ${key}, because ${part} is already set to a value`);
+        throw new Error(
+          `configuration: cannot set ${key}, because ${part} is already set to a value and so cannot contain other settings. Remove the conflicting setting`,
+        );
       parent = parent[part] as Record<string, unknown>;
     }
     parent[parts.at(-1)!] = value;

@@ -83,8 +83,8 @@ export function memberToRecoverFrom(recovery: RecoveryDecision | undefined, sets
   if (!recovery || !set || !hasLostMajority(set) || unobservedVoters(set).length > 0) return undefined;
   if (recovery.evidence !== hashMemberOptimes(set))
     throw new Refused(
-      "cannot recover, because `recovery.evidence` does not match the current state of the members",
-      `${describeMemberStatuses(set.statuses)}; the current evidence is "${hashMemberOptimes(set)}", but \`recovery.evidence\` is "${recovery.evidence}"`,
+      "cannot force a recovery, because `recovery.evidence` does not match the current state of the members",
+      `${describeMemberStatuses(set.statuses)}; the current evidence is "${hashMemberOptimes(set)}" (a hash of the members' optimes), but \`recovery.evidence\` is "${recovery.evidence}"`,
       adviceForLostMajority(set),
     );
   if (!recoveryCandidates(set).includes(recovery.from))

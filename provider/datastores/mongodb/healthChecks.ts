@@ -108,7 +108,10 @@ export async function waitForHealthyReplicaSet(cluster: MongoDbContext, member: 
     const disconnected = voters
       .map((name) => replicationByMember.get(name))
       .find((replication) => replication?.isCutOff);
-    if (disconnected) throw new Error(`${disconnected.status.errmsg}. Run \`pulumi up\` again`);
+    if (disconnected)
+      throw new Error(
+        `cannot check the health of ${memberGroupNameOf(member)}, because the SSH connection to a member dropped: ${disconnected.status.errmsg}. Run \`pulumi up\` again`,
+      );
     const problems = voters.flatMap((name) => voterProblems(name, replicationByMember.get(name), primary));
     return problems.length === 0 || problems.join("; ");
   });

@@ -38,7 +38,7 @@ export const removeLostMember: ActionHandler = async (cluster, { name }, { argum
   const { guest, replication } = await waitForPrimary(cluster, name);
   if (replication.status.members!.some((each) => each.name === hostAndPortOf(lostMember) && each.health === 1))
     throw new Error(
-      `cannot remove ${argument} as a lost member, because the primary ${guest.name} can still reach it. Run \`pulumi up\` again`,
+      `cannot remove ${argument} as a lost member, because the primary ${guest.name} can still reach it. If the member is meant to be gone, power it off. Then run \`pulumi up\` again`,
     );
   await setVotingStatus(cluster, lostMember, "none", name);
 };

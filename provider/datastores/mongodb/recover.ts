@@ -28,7 +28,7 @@ export const forceReplicaSetRecovery: ActionHandler = async (cluster, member) =>
     );
     if (!isPrimaryOrSecondary(self) || availableVoters.length > voters.length / 2 || hasPrimaryOrNewerMember)
       throw new Refused(
-        "cannot force a recovery, because the replica set has a majority or the chosen member lacks the newest data",
+        "cannot force a recovery, because either the replica set has regained its majority or the member in `recovery.from` lacks the newest data",
         summarizeReplicationStates(replicationByMember),
         "run `pulumi refresh` and `pulumi up` again to plan from the current state",
       );

@@ -87,7 +87,7 @@ function checkSingleReplicaSet(set: ReplicaSet, { counted, forgotten }: RunningC
   return new Refused(
     "cannot change a replica set that contains unmanaged hosts",
     describeMemberStatuses(set.statuses),
-    `an interrupted run may have added ${unmanagedHosts.join(", ")}. If so, restore that run's arguments and let \`pulumi up\` finish before you change them again. Otherwise, remove each unmanaged host with \`rs.remove\` on ${set.primary![0]}`,
+    `an interrupted \`pulumi up\` may have added ${unmanagedHosts.join(", ")}. If so, set the cluster's arguments back to what they were in that run, and let \`pulumi up\` finish before you change them again. Otherwise, remove each unmanaged host with \`rs.remove\` on ${set.primary![0]}`,
   );
 }
 
@@ -128,7 +128,7 @@ function checkNeverHadData(
   const hadData = isShard ? sharding !== undefined && name in sharding.shards : others.length > 0;
   if (primary || !hadData) return undefined;
   return new Refused(
-    "cannot initiate an empty replica set in place of one that had data",
+    "cannot initiate a replica set that existed before, because its data is missing and the new set would be empty",
     isShard
       ? `the cluster has shard ${name}; ${describeMemberStatuses(statuses)}`
       : `these shards have data: ${others.map((set) => set.name).join(", ")}; ${describeMemberStatuses(statuses)}`,

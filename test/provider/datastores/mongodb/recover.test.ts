@@ -27,7 +27,7 @@ describe("mongodb: a replica set that is recovered from one member", () => {
     it(`is not forced if ${why}`, async () => {
       await rejects(
         forceReplicaSetRecovery(set, member("db-1-1"), step),
-        /cannot force a recovery, because the replica set has a majority or the chosen member lacks the newest/,
+        /cannot force a recovery, because either the replica set has regained its majority or the member in `recovery\.from` lacks the newest/,
       );
       deepEqual(done, []);
     });
