@@ -18,13 +18,13 @@ import { findServingMembers } from "./gates";
 import { readClusterInfo, nodetoolCommand, replicatedSystemKeyspaces } from "./nodetool";
 import type { ActionHandler } from "./prepare";
 
-/** The name of the superuser role that this package creates for its users. The `password` argument is its password. */
+/** The name of the superuser role with which users log in. Its password is the cluster's `password` argument. */
 export const adminRoleName = "admin";
 
 /**
  * Sets up a cluster's superuser roles, in this order:
- * 1. Creates the role with which this Pulumi provider logs in.
- * 2. Sets the replication factor of the system keyspaces to the step's `argument`.
+ * 1. Creates `datastores`, the role with which this Pulumi provider logs in.
+ * 2. Sets the replication factor of the system keyspaces to `replicationFactor`.
  * 3. Drops Cassandra's default superuser.
  * 4. Creates the `admin` role. This comes last, so a successful `admin` login proves that the rest is done.
  */
@@ -143,6 +143,6 @@ const setSystemReplication = (
       .join("\n"),
   );
 
-/** Repairs `system_auth`, so that a member receives the roles that it owns under the new replication factor. */
+/** Repairs `system_auth` on a member. Raising the replication factor does not itself copy roles to the new replicas. */
 const repairAccounts = (guest: Guest): Promise<string> =>
   guest.run(`${nodetoolCommand("repair", "--full", "system_auth")} >/dev/null`);

@@ -23,14 +23,16 @@ export const caCertificateFile = `${configDirectory}/ca.pem`;
 export const keystoreFile = `${configDirectory}/identity.pem`;
 /** The heartbeat file, in which Cassandra records when it last ran. It is stored with the data that it describes. */
 export const heartbeatFile = `${dataPath}/heartbeat`;
-/** The copy of cassandra.yaml that is made each time the server starts. */
+/** A copy of cassandra.yaml as it was when the server last started. It shows whether a restart is pending. */
 export const startupYamlCopyPath = "/run/datastores/options";
 
 export const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
 /**
- * Returns the credentials with which this package may log in to Cassandra. There is one password for each trusted CA,
- * and the password of the signing CA comes first. Each is derived from the CA's private key, which no member has.
+ * Returns the possible credentials of `datastores`, the Cassandra role with which this Pulumi provider logs in.
+ *
+ * The role's password is derived from a CA's private key, which no member has. During a CA rotation the password may
+ * come from any trusted CA, so the result has one entry for each. The signing CA's entry comes first.
  */
 export const deriveManagementLogins = (authority: CertificateAuthority): { name: string; password: string }[] =>
   listAuthorities(authority)
@@ -44,7 +46,10 @@ export const deriveManagementLogins = (authority: CertificateAuthority): { name:
 export const rackOfMember = ({ racks }: Pick<Options, "racks">, name: string): string =>
   racks[(Number(/-(\d+)$/.exec(name)![1]) - 1) % racks.length]!;
 
-/** Returns a hash of the options whose change needs a restart, including `restartTrigger` and `upgradeTrigger`. */
+/**
+ * Returns a hash of the options that take effect only after a restart. It includes `restartTrigger` and
+ * `upgradeTrigger`.
+ */
 function hashStartupSettings(options: Options): string {
   const { configuration, heap, numTokens, dataCenter, restartTrigger = "", upgradeTrigger } = options;
   const startupSettings = Object.entries(configuration).filter(([key, value]) => !nodetoolArgsForSetting(key, value));

@@ -54,7 +54,7 @@ export const queryCql = (
   statements: string,
 ): Promise<string> => guest.probe(cqlshScript(member), cqlshInput(login, statements));
 
-/** Runs CQL statements that may change data or schema. The caller must hold the lease, the lock on the cluster. */
+/** Runs CQL statements that may change data or schema. The caller must hold the cluster's lock (the lease). */
 export const executeCql = (
   guest: Guest,
   member: MemberAddress,
@@ -90,8 +90,8 @@ export async function canLogIn(guest: Guest, member: MemberAddress, account: Rol
 }
 
 /**
- * Tries to log in to a member with each password that this package's own role may have. Returns the first credentials
- * that work, or undefined if none do.
+ * Returns the credentials with which the provider's `datastores` role can log in to a member, or undefined if the role
+ * cannot log in. It tries each password from `deriveProviderRoleLogins`.
  */
 export async function findWorkingSuperuserLogin(
   guest: Guest,

@@ -26,8 +26,10 @@ async function readNamedRing(cluster: CassandraContext, name: string): Promise<R
 }
 
 /**
- * Asks each member in `others` for the `nodetool status` code, such as `UN`, of the member `name`. Returns the codes
- * from the members that list it. Throws if a member does not respond, because `name` might still own data.
+ * Returns the `nodetool status` codes, such as `UN`, that the members in `others` report for the member `name`. An
+ * empty result means that `name` is not in their ring.
+ *
+ * Throws if one of `others` does not respond. Skipping it could hide that `name` still owns data.
  */
 export async function readNodeStatusFromPeers(
   cluster: CassandraContext,
@@ -47,7 +49,10 @@ export async function readNodeStatusFromPeers(
 export const memberNameByAddress = ({ spec, leaving }: CassandraContext, address: string): string =>
   [...spec.members, ...leaving].find((member) => member.address === address)?.name ?? address;
 
-/** Returns the members that report their own state as normal and are not still joining. */
+/**
+ * Returns the members that have finished joining and report their own state as normal. It does not check their client
+ * ports; `findMembersAcceptingClients` does.
+ */
 export async function findServingMembers(
   cluster: CassandraContext,
   candidates: string[] = allMemberNames(cluster),
@@ -69,7 +74,10 @@ export async function findMembersWithClosedCqlPort(cluster: CassandraContext, na
   return names.filter((_, index) => answers[index] === "");
 }
 
-/** Returns the serving members that also listen for clients. A drained server still lists itself as normal. */
+/**
+ * Returns the members that are in the normal state and have an open client port. The state alone is not enough, because
+ * a drained server still reports itself as normal.
+ */
 export async function findMembersAcceptingClients(cluster: CassandraContext): Promise<string[]> {
   const servingNames = await findServingMembers(cluster);
   const closed = await findMembersWithClosedCqlPort(cluster, servingNames);
@@ -77,13 +85,15 @@ export async function findMembersAcceptingClients(cluster: CassandraContext): Pr
 }
 
 /**
- * Waits until the ring is healthy in two consecutive checks. The ring is healthy if:
+ * Waits until the ring is healthy in two consecutive checks. Healthy means:
  * - Every member in `members` listens for clients.
- * - Each of them reports all of them as up and normal.
- * - Their schemas agree. This is checked only if `except` is empty.
+ * - On each of those members, `nodetool status` shows all of `members` as `UN` (up and normal).
+ * - The schemas agree. This is checked only if `except` is empty.
  *
- * Members in `except` may be in any state. Set `idle` to wait for active streams first, such as those of a manual
- * repair. Stopping, joining or decommissioning a member would break those streams.
+ * Members in `except` may be in any state.
+ *
+ * With `idle`, it first waits for active streams to finish, such as those of a manual repair. Set `idle` before
+ * stopping, adding or decommissioning a member, which would break those streams.
  */
 export async function waitForHealthyRing(
   cluster: CassandraContext,

@@ -14,9 +14,11 @@ import { systemdUnitName } from "./unit";
 import { runFullRepair, runCleanup } from "./nodetoolJobs";
 
 /**
- * The JVM option that makes a joining server discard an earlier attempt and stream all its token ranges again. Without
- * it, Cassandra refuses a second attempt, because the ranges streamed earlier lack all later writes. Cassandra also
- * disables `nodetool bootstrap resume` to avoid those missing writes (CASSANDRA-17679).
+ * The JVM option that makes a joining server stream all its token ranges again, discarding any earlier attempt to join.
+ * Without this option, Cassandra refuses a second attempt.
+ *
+ * Resuming the earlier attempt would be unsafe: the ranges that it streamed have missed every write since then.
+ * Cassandra disables `nodetool bootstrap resume` for the same reason (CASSANDRA-17679).
  */
 const resetBootstrapOption = "-Dcassandra.reset_bootstrap_progress=true";
 
@@ -36,8 +38,8 @@ async function tokenAllocationOptions(peer: Guest): Promise<string[]> {
 }
 
 /**
- * Joins a member to the ring and waits until it has streamed its data. All other members must be up, because they
- * supply that data. A member that lost its data takes over its previous tokens.
+ * Adds a member to the ring and waits until it has received its data. All other members must be up, because they stream
+ * that data. A member that lost its data takes over its previous tokens.
  */
 export const joinRing: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);

@@ -40,10 +40,8 @@ export const decommissionAndStop: ActionHandler = async (cluster, member) => {
 };
 
 /**
- * Runs `nodetool decommission` on a member, after waiting for all other members to be up. Until the command succeeds,
- * the member's volume stays marked as holding data.
- *
- * `hasFailed` means that an earlier attempt failed, so the ring may still show the member as leaving.
+ * Waits for all other members to be up, then runs `nodetool decommission` on a member. Set `hasFailed` if an earlier
+ * decommission of this member failed.
  */
 async function decommission(
   cluster: CassandraContext,
@@ -52,8 +50,10 @@ async function decommission(
   hasFailed: boolean,
 ): Promise<void> {
   const guest = await cluster.guest(member.name);
+  // After a failed attempt, the ring may still show this member as leaving, so its own state is ignored.
   if (hasFailed) await waitForHealthyRing(cluster, others, guest, { except: [member.name] });
   else await waitForHealthyRing(cluster, [...others, member.name], guest, { idle: true });
+  // The volume stays marked as holding data until the decommission has succeeded.
   await writeVolumeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
   await clearTransferredRanges(cluster, guest, member);
   await runNodetoolJob(guest, "decommission", ["decommission"]);

@@ -19,7 +19,9 @@ export interface PlanContext extends BaseContext<Status> {
   /** The members that are up and in Cassandra's normal state. */
   serving: string[];
   /**
-   * The members that must leave the ring first: they are decommissioning, or have started a join that cannot finish.
+   * The members that must leave the ring before any other member joins or leaves. These are:
+   * - Members that are already decommissioning.
+   * - Joining members that must abandon their join, for example because they are being removed.
    */
   departing: string[];
   /** Members that own tokens but lost their data, and will stream it again. */
@@ -30,7 +32,10 @@ export interface PlanContext extends BaseContext<Status> {
   joining: string[];
   /** The members that an interrupted run left in the middle of a join. They are also listed in `joining`. */
   halfway: string[];
-  /** `on` is the member that runs role changes. `copies` is the current replication factor of the system keyspaces. */
+  /**
+   * The state of the roles. `on` is the member on which to run the CQL that changes them. `copies` is the current
+   * replication factor of the system keyspaces, which store them.
+   */
   accounts: { on: string; copies: number };
 }
 

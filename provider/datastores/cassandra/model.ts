@@ -40,8 +40,9 @@ const healthyStatus = (names: string[], name: string): RunningStatus => ({
 });
 
 /**
- * Makes the predicted statuses agree on which members are up. Serving members see each other as up, even if one was
- * briefly down when it was observed. They see a member as down if it is in `observed` but not in `statuses`.
+ * Adjusts the statuses that a preview predicts, so that the serving members agree on who is up:
+ * - They see each other as up, even if one of them was briefly down when it was last observed.
+ * - They see a member as down if it was observed earlier (`observed`) but has no predicted status (`statuses`).
  */
 function settle(statuses: Statuses, observed: Record<string, Status | undefined>): Record<string, Status> {
   const names = statuses.map(([name]) => name);

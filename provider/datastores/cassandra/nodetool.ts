@@ -6,7 +6,9 @@ import { runNodetoolQuery, type NodetoolQuery } from "./queries";
 export interface ClusterInfo {
   /** The two-letter status code, host ID and rack of each node, by address. */
   ring: Record<string, { letters: string; id: string; rack: string }>;
-  /** The number of schema versions among the reachable nodes. A node that has just left counts as unreachable. */
+  /**
+   * The number of distinct schema versions. Unreachable nodes are not counted, including any that just left the ring.
+   */
   schemas: number;
   /** The replication factor of each keyspace. With several data centers, it is the highest one. */
   copies: Record<string, number>;

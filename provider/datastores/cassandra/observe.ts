@@ -95,10 +95,11 @@ export async function observeMemberStatus(cluster: CassandraContext, member: Mem
 }
 
 /**
- * Checks whether a running server has shut down both gossip and its client port, for example after a drain. `nodetool
- * status` still shows such a server as normal, but only a restart recovers it.
+ * Checks whether a running server has shut down both gossip and its client port, for example after a drain. Such a
+ * server needs a restart, although `nodetool status` still shows it as normal.
  *
- * Throws if the client port is closed while gossip is running, because the server then still accepts replicated writes.
+ * Throws if only the client port is closed. That server still accepts writes as a replica, so it has not stopped
+ * serving, and `nodetool enablebinary` reopens the port.
  */
 async function hasStoppedServing(
   cluster: CassandraContext,
@@ -189,8 +190,8 @@ async function observeSettledServer(cluster: CassandraContext, guest: Guest): Pr
 }
 
 /**
- * Returns the members that are starting or already serving, but that a server still lists as down. Joining members are
- * excluded, because they are listed as down until they have their data.
+ * Returns the members that `ring` lists as down although Cassandra is starting or running on them. Gossip should soon
+ * report them as up. Joining members are excluded, because they stay listed as down until they have their data.
  */
 async function findReturningMembers(cluster: CassandraContext, { ring }: ClusterInfo): Promise<string[]> {
   const down = Object.keys(ring)
@@ -207,8 +208,8 @@ async function findReturningMembers(cluster: CassandraContext, { ring }: Cluster
 }
 
 /**
- * Reads the state of a member's packages, settings and certificates. `hasHadData` determines the expected seed list,
- * because a member without data must not be its own seed.
+ * Compares a member's packages, settings and certificates with the desired ones. The desired seed list depends on
+ * `hasHadData`, because a member that has never had data must not list itself as a seed.
  */
 async function observeSoftware(guest: Guest, cluster: CassandraContext, member: Member, hasHadData: boolean) {
   const { spec, authority } = cluster;

@@ -113,12 +113,11 @@ const planStop = (members: string[], counted: Statuses): Step<"hold">[] =>
 
 /**
  * Plans the start of stopped members that still have their data. If no member is serving yet, the seeds start first.
- *
- * Members that are being removed wait for a serving member, which can tell whether they are still in the ring. They
- * start without waiting if there is no other member to start.
  */
 function planStarts(returning: string[], { desired, serving }: PlanContext): Step<"start">[] {
   if (serving.length > 0) return parallelSteps("start", returning);
+  // Members that are being removed start later, once a serving member can tell whether they are still in the ring.
+  // They start now only if there is no other member to start.
   const staying = returning.filter((name) => desired.members.includes(name));
   const seeds = selectSeeds(desired.members).filter((name) => staying.includes(name));
   const others = staying.length > 0 ? staying.filter((name) => !seeds.includes(name)) : returning;
@@ -154,7 +153,10 @@ const finishInterruptedMoves = ({ departing, halfway, desired }: PlanContext): S
   ...sequentialSteps("join", halfway),
 ];
 
-/** Plans moving aside the old data of members that are rejoining after they left the ring. They join as new members. */
+/**
+ * Plans a `clean` step for members that left the ring and are being added again. The step moves their old data aside,
+ * so that they join as new members.
+ */
 function planDataReset({ staying, joining, departing, ringStates }: PlanContext): Step<"clean">[] {
   const gone = joining.filter((name) => departing.includes(name) || ringStates.get(name) === "left");
   const unmarked = memberNamesWhere(
@@ -174,8 +176,8 @@ function planDataReset({ staying, joining, departing, ringStates }: PlanContext)
 }
 
 /**
- * Plans the creation of a one-member ring, if no ring exists yet. The next step replaces Cassandra's default superuser,
- * because its password is public.
+ * Plans the creation of a one-member ring, if no ring exists yet. A `secure` step follows at once to replace
+ * Cassandra's default superuser, whose password is public.
  */
 const planBootstrap = ({ serving, joining }: PlanContext): Step<"bootstrap" | "secure">[] =>
   serving.length > 0
@@ -183,8 +185,10 @@ const planBootstrap = ({ serving, joining }: PlanContext): Step<"bootstrap" | "s
     : [...parallelSteps("bootstrap", joining.slice(0, 1)), { do: "secure", on: joining.slice(0, 1), argument: "1" }];
 
 /**
- * Restores the data of lost members, and removes permanently dead members from the ring. The serving members are
- * repaired first: otherwise a write could be lost by streaming from a replica that missed it.
+ * Plans the restore of members that lost their data, and the removal of permanently dead members from the ring.
+ *
+ * The serving members are repaired first. Without the repair, data could be streamed from a replica that missed a
+ * write, and that write could be lost.
  */
 function planLostMemberRecovery({ lost, dead, serving, observed }: PlanContext): Step<"repair" | "remove" | "join">[] {
   // A lost member that is running is already streaming, so the repair has already been done for it.
@@ -308,8 +312,8 @@ function planDecommissions({ desired, leaving, serving, lost, accounts }: PlanCo
 
 /**
  * Checks whether a `verify` step is needed even if the plan has no other steps. It is needed in two cases:
- * - A member's volume is not marked as belonging to an active member of the ring.
- * - A serving member is not seen as up and normal by all serving members.
+ * - A member's volume records that the member has not joined yet, has left the ring, or is being kept stopped.
+ * - One serving member does not see another as up and normal.
  */
 const needsVerify = ({ guests, counted, serving }: PlanContext): boolean =>
   guests.some(([, { hasHadData, left, held }]) => !hasHadData || left || held === true) ||

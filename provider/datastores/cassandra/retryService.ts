@@ -5,17 +5,17 @@ import { internodePort, cassandraYamlPath, serverPackage } from "./configuration
 const retryUnit = "datastores-cassandra-retry.service";
 const retryScript = "/usr/local/lib/datastores/cassandra-retry";
 
-/** A shell command that prints `retry=yes` if the service that retries a failed Cassandra start is enabled. */
+/** A shell command that prints `retry=yes` if the retry service is enabled (see `installStartRetryService`). */
 export const startRetryEnabledCheckScript = sh`! systemctl is-enabled --quiet ${retryUnit} 2>/dev/null || echo retry=yes`;
 
 /**
  * Returns a boot script that retries a failed Cassandra start as soon as a seed is reachable.
  *
- * A member that is not a seed exits if it finds no other member within a minute. If it boots long before the seeds, it
- * reaches systemd's start limit and stays down.
+ * On a member that is not a seed, Cassandra exits if it finds no other member within a minute. If that member boots
+ * long before the seeds, it reaches systemd's start limit and stays down.
  *
- * The script retries only once per boot, and not at all after `pulumi up` has started the member. Unlimited retries
- * would keep the member starting forever, which would block the `pulumi up` that repairs the seeds.
+ * The script retries only once per boot, and not at all after `pulumi up` has started the member. With unlimited
+ * retries, the member would always appear to be starting. That would block the `pulumi up` that repairs the seeds.
  */
 export const renderStartRetryScript = (
   options = cassandraYamlPath,

@@ -56,8 +56,8 @@ export function checkSafetyRules(membership: Membership): Refused | undefined {
 }
 
 /**
- * Checks whether the plan will restart an unresponsive member. It does if the member's server has stopped serving, for
- * example after a drain, and the member is not being removed.
+ * Checks whether the plan will restart an unresponsive member. The plan restarts a member whose server runs but has
+ * stopped serving, for example after a drain, unless the member is being removed.
  */
 const willBeRestarted = (status: Status, { staying }: Membership): boolean =>
   "withdrawn" in status && staying.some(([, each]) => each === status);
@@ -69,8 +69,9 @@ function namesInRingState(statuses: StatusesOf<Status>, ...states: MemberRingSta
 }
 
 /**
- * Returns the members that own tokens but whose data is gone, including those that the `forget` argument gives up on.
- * The result is empty while any stopped member still has its data, because the plan starts such members first.
+ * Returns the members that own tokens but whose data is gone. This includes token owners that the `forget` argument
+ * declares permanently gone. The result is empty while any stopped member still has its data, because the plan starts
+ * such members first.
  */
 const findMissingOwners = ({ counted, forgotten }: Membership): string[] =>
   namesInRingState(counted, "returns").length > 0
@@ -139,8 +140,9 @@ const checkForgottenAreDown: Rule = ({ counted, forgotten }) => {
  * Refuses to bootstrap a new ring while a member is running or has data. That data may be all that remains of an
  * earlier ring.
  *
- * An interrupted bootstrap may continue. In that case the first member is running or has data, but no such member is
- * marked as having joined a ring.
+ * An interrupted bootstrap is allowed to continue. It is recognised by two facts:
+ * - The first member is running or has data.
+ * - Of the members that are running or have data, none is marked as having joined a ring.
  */
 const checkSafeToBootstrap: Rule = ({ counted, staying }) => {
   if (namesInRingState(counted, "serves", "returns").length > 0) return undefined;
@@ -213,11 +215,10 @@ const checkRepairReachesAll: Rule = (membership) => {
 };
 
 /**
- * Refuses if two or more stopped members have data but are unknown to the running ring. Joining them would move their
- * data aside.
+ * Refuses if there are two or more orphans: stopped members that have data but are unknown to the running ring.
  *
- * An interrupted decommission can leave one such member, but never several. Several of them are probably the original
- * ring, and the running members a different one.
+ * Adding an orphan to the ring moves its data aside. That is right for a single orphan, which an interrupted
+ * decommission can leave behind. Several orphans are probably the original ring, and hold the real data.
  */
 const checkAtMostOneOrphan: Rule = ({ counted, staying }) => {
   const left = namesInRingState(counted, "left");
@@ -232,7 +233,7 @@ const checkAtMostOneOrphan: Rule = ({ counted, staying }) => {
 };
 
 /**
- * Refuses if the `forget` argument gives up on an unreachable member while no other member has the ring's data. The
+ * Refuses to remove an unreachable member with the `forget` argument while no other member has the ring's data. The
  * unreachable member may hold the only remaining copy.
  */
 const checkRingExistsToForget: Rule = ({ counted, forgotten }) =>

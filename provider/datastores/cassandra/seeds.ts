@@ -1,8 +1,8 @@
 import type { Step } from "../../planning/step";
 
-/** The maximum number of seeds. The first three members are in different racks, if there are that many racks. */
 const maxSeeds = 3;
 
+/** Returns the first members as the seeds. Racks are assigned round-robin, so the seeds are spread across racks. */
 export const selectSeeds = <Member>(members: Member[]): Member[] => members.slice(0, maxSeeds);
 
 /**

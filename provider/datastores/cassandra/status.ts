@@ -47,7 +47,8 @@ export interface RingView {
 }
 
 /**
- * A Cassandra member's observed status. A member that has data but not the `hasHadData` flag did not finish joining.
+ * A Cassandra member's observed status. `hasHadData` is set only once the member has finished joining the ring. So
+ * `data` without `hasHadData` means an incomplete join.
  */
 export type Status = DatastoreStatus<HostStatus, RingView>;
 

@@ -58,8 +58,9 @@ WantedBy=multi-user.target
 `;
 
 /**
- * Installs Cassandra's systemd unit, without affecting a running server. It also installs a check that prevents a start
- * on the wrong volume, and a service that retries a failed start after a boot.
+ * Installs Cassandra's systemd unit, without affecting a running server. It also installs:
+ * - The start guard, which lets Cassandra start only on the member's own data volume.
+ * - The retry service, which starts Cassandra again if it failed to start at boot.
  */
 export async function installSystemdUnit(cluster: CassandraContext, guest: Guest, address: string): Promise<void> {
   await guest.write(`/etc/systemd/system/${systemdUnitName}`, unitText(cluster.spec.options.heap, address));

@@ -43,8 +43,10 @@ export async function removeHost(cluster: VerticaContext, member: Member): Promi
 }
 
 /**
- * Runs `install_vertica` on the member `initiator`, with temporary root SSH access to all hosts. The installer's own
- * system checks are ignored, because they require swap. This package runs its own preflight checks instead.
+ * Runs `install_vertica` on the member `initiator`, with temporary root SSH access to all hosts.
+ *
+ * Failures of the installer's system checks are ignored, because those checks fail on any host without swap space. This
+ * package runs its own preflight checks instead.
  */
 async function runInstaller(
   cluster: VerticaContext,

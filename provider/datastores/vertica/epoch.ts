@@ -34,7 +34,10 @@ export async function readLastGoodEpoch(cluster: VerticaContext, members: Member
 export const recoveryApprovalToken = ({ epoch, logs }: LastGoodEpoch): string =>
   certificateChecksum([epoch, ...Object.keys(logs).sort()].join(" ")).slice(0, 12);
 
-/** Describes the last good epoch and its end time, and lists the members that are ahead of it or behind it. */
+/**
+ * Describes the database's last good epoch and its end time. Also lists each member whose `Epoch.log` has a different
+ * epoch.
+ */
 function describeEpoch({ epoch, logs }: LastGoodEpoch): string {
   const memberEpochs = Object.entries(logs).flatMap(([name, log]) => {
     const [, hexadecimal, time] = /Last good epoch: (0x[\da-f]+) ended at '(.*?)'/i.exec(log) ?? [];

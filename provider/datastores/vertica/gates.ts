@@ -26,17 +26,17 @@ export const parseNodes = (cluster: VerticaContext, rows: string[][]): Record<st
     ]),
   );
 
-/** Returns the nodes of the database, as reported by the node on `guest`. */
+/** Queries one member's node, and returns all nodes of the database as that node sees them. */
 export const queryNodes = async (cluster: VerticaContext, guest: Guest): Promise<Record<string, DatabaseNode>> =>
   parseNodes(cluster, (await runQueries(guest, { nodes: nodesQuery })).nodes);
 
-/** Returns whether a Vertica process is running on a guest, in any state. */
+/** Returns whether a Vertica process is running on a member, in any state. */
 export const isVerticaRunning = async (guest: Guest): Promise<boolean> =>
   (await guest.probe("pgrep -x vertica || true")) !== "";
 
 /**
- * Finds a member whose Vertica node answers queries. Returns its guest and the state of all nodes as it reports them.
- * Members that are being removed are tried last.
+ * Finds a member whose Vertica node answers queries. Returns the SSH connection to that member, and the state of all
+ * nodes as it reports them. Members that are being removed are tried last.
  */
 export async function findRespondingNode(
   cluster: VerticaContext,

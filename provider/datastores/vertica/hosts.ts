@@ -5,8 +5,8 @@ import { observeDataVolume, mountPoint } from "../../guest/volume";
 import { databaseName, dataPath, allMembers, type VerticaContext } from "./layout";
 
 /**
- * The file in which Vertica's tools look up hosts and nodes. Each host has a copy. A tool distributes its own host's
- * copy to all other hosts, overwriting theirs.
+ * The file in which Vertica's tools look up hosts and nodes. Each host has a copy. Running a tool on one host
+ * overwrites the copies on all other hosts with that host's copy.
  */
 const confFile = "/opt/vertica/config/admintools.conf";
 /**
@@ -42,8 +42,8 @@ export const connectToMembers = (cluster: VerticaContext): Promise<Guest[]> =>
   );
 
 /**
- * Chooses the member on which to run Vertica's administration tools. Returns it with the addresses in its
- * admintools.conf. Any member may be chosen, so any member can be removed from the cluster.
+ * Chooses the member on which to run Vertica's administration tools. Returns its SSH connection and the addresses in
+ * its admintools.conf. There is no fixed administration host, so that any member can be removed from the cluster.
  *
  * A member whose admintools.conf lists the database is preferred. The tools copy that file to all hosts, so running
  * them on a new host would erase the database from every copy.
@@ -56,7 +56,8 @@ export async function chooseAdmintoolsHost(cluster: VerticaContext): Promise<Adm
 }
 
 /**
- * Returns the guests of the members that are still in the cluster. A removed member's admintools.conf is out of date.
+ * Returns SSH connections to the members that are still in the cluster. Removed members are skipped, because their
+ * admintools.conf is out of date.
  */
 async function remainingGuests(cluster: VerticaContext): Promise<Guest[]> {
   const guests = await connectToMembers(cluster);

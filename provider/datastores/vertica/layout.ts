@@ -20,13 +20,15 @@ export const databasePath = `${dataPath}/${databaseName}`;
 export const configDirectory = "/etc/datastores/vertica";
 /** The file that stores the `restartTrigger` argument. A node needs a restart if this file changed after it started. */
 export const restartTriggerFile = `${configDirectory}/options`;
-/** The copy of `restartTriggerFile` that is made each time the node starts. */
+/**
+ * The `restartTrigger` value with which the node last started. A restart is pending if `restartTriggerFile` differs.
+ */
 export const restartTriggerAtStartFile = "/run/datastores/vertica-options";
 export const renderRestartTriggerFile = ({ restartTrigger = "" }: Options): string =>
   `${JSON.stringify(restartTrigger)}\n`;
-/** A shell command that copies `restartTriggerFile` to its copy, unless the node is already running. */
+/** A shell command that copies `restartTriggerFile` to `appliedRestartTriggerFile`, unless the node is running. */
 export const recordRestartTriggerScript = `pgrep -x vertica >/dev/null || install -D ${restartTriggerFile} ${restartTriggerAtStartFile}`;
-/** The file that records the release for which Vertica's installer last set up the host. */
+/** The file that records which Vertica release was installed when `install_vertica` last set up this host. */
 export const lastInstallerReleaseFile = `${configDirectory}/enrolled`;
 export const debFile = "/var/cache/datastores/vertica.deb";
 

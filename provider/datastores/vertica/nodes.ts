@@ -20,14 +20,15 @@ import { admintoolsCommand, runAdminTool, unattendedStartFlags } from "./tools";
 import { runQueries, executeStatements, vsqlCommand } from "./vsql";
 
 /**
- * Records on the members' volumes that they hold the database's data. From then on each node starts at boot, unless its
- * data directory is empty. Also starts the systemd unit, so that the node stops cleanly when its server shuts down.
+ * Records on the members' volumes that they hold the database's data, and activates Vertica's systemd unit. From then
+ * on each node starts at boot, unless its data directory is empty.
  */
 export async function markMembersAsJoined(cluster: VerticaContext, members: Member[]): Promise<void> {
   await backUpAdmintoolsConf(cluster);
   for (const member of members) {
     const guest = await cluster.guest(member.name);
     await writeVolumeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
+    // The node already runs, but outside systemd. Only an active unit stops it cleanly when the server shuts down.
     await guest.run(sh`systemctl start ${systemdUnit}`);
   }
 }

@@ -117,8 +117,9 @@ function placeholderSteps(membership: PlanInput): Step<Action>[] {
 }
 
 /**
- * Plans the steps that prepare the hosts. First, members that are down get their pending rebuilds and resizes. Then
- * packages, volumes and configuration files are set up. This includes members that are being removed, because Vertica's
+ * Plans the steps that prepare the hosts, in this order:
+ * 1. Rebuild or resize the servers of members that are down, if such a change is pending.
+ * 2. Set up packages, volumes and configuration files. Members that are being removed are set up too, because Vertica's
  * installer needs all hosts.
  *
  * `upgraded` lists the members that get a different Vertica release. `toClean` lists the members whose old data is
@@ -297,8 +298,8 @@ function planGrowth(
 }
 
 /**
- * Plans the removal of members: their rows move to the other nodes, and then their nodes are dropped. A lower K-safety
- * is applied before the removal, and a higher K-safety after it.
+ * Plans the removal of members: their rows move to the other nodes, and then their nodes are dropped. It also plans any
+ * change of `kSafety`: a decrease comes before the removal, and an increase after it.
  */
 function planShrink(membership: PlanInput, [runningMember, view]: [string, RunningStatus]): Step<Action>[] {
   const { wanted: desired, leaving } = membership;

@@ -34,7 +34,7 @@ export type ActionHandler = (cluster: VerticaContext, member: Member, step: Plan
 
 const aptTimeoutSeconds = 1800;
 
-/** Returns the reason why the .deb on a guest is not the desired package, or undefined if it is. */
+/** Returns the reason why the .deb file on a member is not the desired package, or undefined if it is. */
 async function findPackageMismatch(guest: Guest, { version, sha256 }: Options): Promise<string | undefined> {
   const output = await guest.run(
     sh`[ -s ${debFile} ] || exit 0; sha256sum <${debFile} | cut -d ' ' -f 1; dpkg-deb --show ${debFile} 2>/dev/null || true`,

@@ -6,7 +6,10 @@ import { runningMembers } from "./status";
 
 type RestartAction = "restart" | "resize" | "rebuild" | "install" | "mount" | "configure" | "enrol" | "start" | "hold";
 
-/** Returns the step that shuts down the whole database. The preview describes it as "down until <until>". */
+/**
+ * Returns the step that shuts down the whole database. `until` tells users in the preview when the outage ends, such as
+ * "all nodes have restarted".
+ */
 export const planDatabaseShutdown = (nodes: string[], until: string): Step<"hold">[] => [
   { do: "hold", on: nodes, note: `outage: the database is down until ${until}` },
 ];

@@ -16,8 +16,8 @@ export const securityQueries = {
 type SecurityRows = Record<keyof typeof securityQueries, string[][]>;
 
 /**
- * The client authentication records, by name. Local logins are trusted, because Vertica's tools accept a password only
- * as a command-line argument.
+ * The client authentication records, by name. A local `dbadmin` login needs no password. Vertica's tools accept a
+ * password only as a command-line argument, where other processes could read it.
  */
 const authenticationRecords = {
   datastores_local: { method: "'trust' LOCAL", to: adminUser },

@@ -53,8 +53,8 @@ export const holdsData = (status: Status): boolean =>
   "installed" in status && !status.left && (status.is !== "down" || status.data);
 
 /**
- * Checks whether the database has been fully created, so that it may hold client data. It has if any member's volume is
- * marked as holding data. No client can write before that, because the password is set only after the marking.
+ * Checks whether the database has been fully created, which is true once any member's volume is marked as holding data.
+ * Until then the database cannot contain client data, because its password is set only after the volumes are marked.
  */
 export const isDatabaseCreated = (statuses: Statuses): boolean =>
   reachableMembers(statuses).some(([, { hasHadData, left }]) => hasHadData && !left);

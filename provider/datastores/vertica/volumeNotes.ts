@@ -20,7 +20,7 @@ export const secretDigest = ({ spec }: VerticaContext, secret: string): string =
 export const readVolumeMetadata = (guest: Guest, note: Note): Promise<string> =>
   guest.probe(sh`cat ${notePath(note)} 2>/dev/null || true`);
 
-/** Writes the same small record file, such as the password's hash, to the data volume of every desired member. */
+/** Writes `text` to one of the `Note` files, on the data volume of every desired member. */
 export async function writeMetadataToAllVolumes(
   { spec, guest }: VerticaContext,
   note: Note,
