@@ -67,7 +67,7 @@ describe("a cluster of Vertica's stand-in that grows, shrinks and fails, on real
       await fixture.setConfig({ recovery: { ...recovery, evidence: "000000000000" } });
       match(
         await fixture.refused(["up", "--yes", "--skip-preview"]),
-        /The `recovery` argument that approves this is missing or out of date/,
+        /The `recovery` argument that approves the rollback is missing or out of date/,
       );
       await fixture.setConfig({ recovery });
       await fixture.up();

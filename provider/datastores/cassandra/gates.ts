@@ -158,6 +158,6 @@ export async function throwIfServerExited(guest: Guest): Promise<void> {
       `if other members kept running, replace this member: ${recreateMemberAdvice}. Only if all members went down together, run \`sudo rm ${heartbeatFile}\` on each of them, then run \`pulumi up\` again`,
     );
   throw new Error(
-    `Cassandra on ${guest.name} exited: ${log.trim() || "its journal shows no error"}. Check \`sudo journalctl -u ${systemdUnitName}\` there, fix the cause, and run \`pulumi up\` again`,
+    `Cassandra on ${guest.name} exited: ${log.trim() || "its journal shows no error"}. Check \`sudo journalctl -u ${systemdUnitName}\` on that member, fix the cause, and run \`pulumi up\` again`,
   );
 }

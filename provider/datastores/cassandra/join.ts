@@ -81,7 +81,7 @@ const waitForJoinStreams = (guest: Guest): Promise<void> =>
       const mode = await readOperationMode(guest);
       if (mode !== "JOINING_FAILED") return `its mode is ${mode || "STARTING"}`;
       throw new Error(
-        `${guest.name} could not join, because a stream failed. Run \`pulumi up\` again to restart the streaming. For details, see \`sudo journalctl -u ${systemdUnitName}\` there`,
+        `${guest.name} could not join, because a stream failed. Run \`pulumi up\` again to restart the streaming. For details, see \`sudo journalctl -u ${systemdUnitName}\` on that member`,
       );
     },
   );

@@ -82,7 +82,7 @@ const waitForDecommission = (guest: Guest): Promise<void> =>
       const mode = await readOperationMode(guest);
       if (["DECOMMISSION_FAILED", "NORMAL"].includes(mode))
         throw new Error(
-          `${guest.name} could not decommission, and still has its data. Check \`sudo journalctl -u ${systemdUnitName}\` there, then run \`pulumi up\` again`,
+          `${guest.name} could not decommission, and still has its data. Check \`sudo journalctl -u ${systemdUnitName}\` on that member, then run \`pulumi up\` again`,
         );
       return mode === "DECOMMISSIONED" || `its mode is ${mode || "unknown (no response)"}`;
     },

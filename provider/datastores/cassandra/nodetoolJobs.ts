@@ -82,7 +82,9 @@ export const removeDeadNode: ActionHandler = async (cluster, { name }, { argumen
   const [id] = /[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/.exec(line) ?? [];
   if (id === undefined) return;
   if (!line.startsWith("D"))
-    throw new Error(`cannot remove ${deadMember} from the ring, because ${name} still sees it as up`);
+    throw new Error(
+      `cannot remove ${deadMember} from the ring, because ${name} still sees it as up. Make sure that Cassandra is stopped on ${deadMember}, then run \`pulumi up\` again`,
+    );
   await runNodetoolJob(guest, `remove ${deadMember} from the ring`, ["removenode", id]);
   await waitForHealthyRing(
     cluster,

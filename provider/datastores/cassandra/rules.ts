@@ -89,9 +89,9 @@ const checkSingleRing: Rule = ({ counted, forgotten }) => {
   );
   if (mismatched.length === 0) return undefined;
   return new Refused(
-    "must have all running members in one ring, with no unmanaged nodes",
+    "cannot change the cluster unless all running members are in one ring, with no unmanaged nodes",
     describeMembers(mismatched),
-    "if the members have just started, run `pulumi up` again. Otherwise an interrupted `pulumi up` may have added nodes. Let it finish with its original arguments before you change them",
+    "if the members have just started, run `pulumi up` again. If an interrupted `pulumi up` added nodes, run it again with its original arguments, and change the arguments only after it has finished",
   );
 };
 
@@ -130,8 +130,8 @@ const checkForgottenAreDown: Rule = ({ counted, forgotten }) => {
     alive.length > 0 &&
     new Refused(
       "cannot remove a member with `forget` while the ring still sees it as up",
-      `${describeMembers(counted)}; ${alive.join(", ")} cannot be reached over SSH, but other members can reach Cassandra there`,
-      `power it off with \`openstack server stop\`, then run \`pulumi up\` again. Or fix its network and remove it from \`forget\`, so that it is decommissioned normally`,
+      `${describeMembers(counted)}; ${alive.join(", ")} cannot be reached over SSH, but other members can still reach its Cassandra server`,
+      `power the member off with \`openstack server stop\`, then run \`pulumi up\` again. Or fix its network and remove it from \`forget\`, so that it is decommissioned normally`,
     )
   );
 };
@@ -228,7 +228,7 @@ const checkAtMostOneOrphan: Rule = ({ counted, staying }) => {
   return new Refused(
     "cannot add several members that have data but are unknown to the running ring",
     `${describeMembers(counted)}; the ring of ${running} does not include ${namesFromStatuses(orphans).join(", ")}`,
-    `decide which data is correct; \`sudo nodetool status\` on ${running} shows the running ring. To keep the running ring, do this for each stopped member, one at a time: ${recreateMemberAdvice}. To keep the stopped members' data, run \`sudo systemctl stop cassandra\` on the running members and move /var/lib/datastore/cassandra aside there`,
+    `decide which data is correct; \`sudo nodetool status\` on ${running} shows the running ring. To keep the running ring, do this for each stopped member, one at a time: ${recreateMemberAdvice}. To keep the stopped members' data, run \`sudo systemctl stop cassandra\` on each running member, and move that member's /var/lib/datastore/cassandra aside`,
   );
 };
 
@@ -280,7 +280,7 @@ const checkFreeSpaceForDecommission: Rule = ({ staying, leaving }) => {
       `${name} would receive about ${formatGib(incomingBytes.get(name)!)}, and has ${formatGib(space!.free)} free`,
   );
   return new Refused(
-    "cannot remove a member, because the others have too little free space. Compaction needs twice the size of the data that they would receive",
+    "cannot remove a member, because the others have too little free space. To leave room for compaction, each needs twice as much free space as the data that it would receive",
     shortages.join("; "),
     "increase `volume.size` first, in a separate `pulumi up`. Or keep more members",
   );

@@ -46,7 +46,7 @@ export const waitForStreams = (guest: Guest): Promise<void> =>
       const answer = await netstats(guest);
       if (answer === "")
         throw new Error(
-          `cannot determine whether ${guest.name} is streaming, because nodetool does not respond there. Run \`pulumi up\` again once it responds`,
+          `cannot determine whether ${guest.name} is streaming, because nodetool does not respond on that member. Run \`pulumi up\` again once it responds`,
         );
       // Count a stream plan only if a peer is listed below it. After `removenode`, members that received nothing list
       // an empty plan until they restart.

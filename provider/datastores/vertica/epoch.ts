@@ -59,7 +59,7 @@ function describeEpoch({ epoch, logs }: LastGoodEpoch): string {
  */
 export const recoveryNotApprovedError = (observed: LastGoodEpoch): Refused =>
   new Refused(
-    "cannot start the database after an unclean shutdown, because it would roll back to its last good epoch. The `recovery` argument that approves this is missing or out of date",
+    "cannot start the database after an unclean shutdown, because it would roll back to its last good epoch. The `recovery` argument that approves the rollback is missing or out of date",
     describeEpoch(observed),
     "if the database has other nodes, reattach their volumes, because they may hold later commits. " +
       "To discard all commits after that epoch, set " +

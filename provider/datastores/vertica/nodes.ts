@@ -67,7 +67,9 @@ export const createDatabase: ActionHandler = oncePerStepHandler(async (cluster, 
   await executeStatements(guest, ["ALTER DATABASE DEFAULT SET EncryptSpreadComm = 'vertica'"]);
   await stopDatabase(cluster);
   if (!(await startDatabase(cluster, members)))
-    throw new Error("cannot restart the new database. Run `pulumi up` again");
+    throw new Error(
+      "cannot restart the new database, because Vertica reports that it did not shut down cleanly. Run `pulumi up` again",
+    );
   await markMembersAsJoined(cluster, members);
 });
 
@@ -158,7 +160,9 @@ const queryKSafety = async (guest: Guest): Promise<number> =>
 async function markDesignKSafe({ spec }: VerticaContext, guest: Guest): Promise<void> {
   const output = await executeStatements(guest, [`SELECT mark_design_ksafe(${spec.options.kSafety})`]);
   if ((await queryKSafety(guest)) !== spec.options.kSafety)
-    throw new Error(`cannot set \`kSafety\` to ${spec.options.kSafety}: ${output.trim()}`);
+    throw new Error(
+      `cannot set \`kSafety\` to ${spec.options.kSafety}: ${output.trim()}. If tables lack buddy projections, create them and run \`pulumi up\` again`,
+    );
 }
 
 export async function applyKSafety(cluster: VerticaContext): Promise<void> {

@@ -142,6 +142,6 @@ async function verifyReportedValues(options: Options, guests: Guest[]): Promise<
   throw new Error(
     `cannot apply the configuration: ${differences.join("; ")}. ` +
       "Write the value in `configuration` exactly as Vertica reports it. " +
-      "If it was set manually on that node, clear it with ALTER NODE … CLEAR …",
+      "If the parameter was set manually on a node, clear it with ALTER NODE … CLEAR …",
   );
 }

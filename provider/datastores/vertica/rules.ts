@@ -63,7 +63,7 @@ const noHostIsForgotten: SafetyRule<PlanInput> = ({ forgotten, counted }) => {
       "cannot remove an unreachable member with `forget`, because Vertica can remove a node only while that node and all others are up",
       `${names} cannot be reached, but the cluster still lists it as a host`,
       `remove ${names} from \`forget\` and make it a member again. ` +
-        "Run `pulumi refresh` and `pulumi up` to restore it with its rows. Then remove the member",
+        "Run `pulumi refresh` and `pulumi up` to restore the member and its data. Then remove it without `forget`",
     )
   );
 };
