@@ -8,8 +8,10 @@ import { normalizeOptionLine, optionNameWithoutPrefixes, formatSettingLine } fro
 import type { Status } from "./status";
 
 /**
- * Returns a member's status, updated to show a change of members, settings or passwords that is not applied yet. Adding
- * or removing a member affects every member, because each option file lists the whole cluster.
+ * Returns the status that a member has once the cluster's arguments have changed, but before the change is applied. The
+ * change can affect the member list, the settings or the passwords.
+ *
+ * Adding or removing a member makes every member's option file outdated, because each file lists the whole cluster.
  */
 export function statusWithPendingChange(status: Status, { passwords, ...change }: ArgumentChange<Options>): Status {
   const updated = withPendingConfiguration(status, change);

@@ -33,7 +33,10 @@ export const model: StatusPredictionModel<Status> = {
   settle: alignClusterViews,
 };
 
-/** Gives all serving members the same cluster size and state UUID in their predicted statuses. */
+/**
+ * Makes the predicted statuses consistent: all serving members get the same cluster size and state UUID, as they would
+ * in a real cluster.
+ */
 function alignClusterViews(statuses: Statuses, observed: Record<string, Status | undefined>): Record<string, Status> {
   const names = statuses.map(([name]) => name);
   const observedServing = names.flatMap((name) =>
@@ -68,10 +71,11 @@ function healthyStatus(status: Status | undefined): Status {
 }
 
 /**
- * Returns the status fields that are left out of Pulumi's state, because every refresh would show them as changed.
+ * Returns the status fields to leave out of Pulumi's state, because every refresh would show them as changed. These are
+ * the write counters and `accounts`. There are two exceptions, in which the planner needs the fields:
  *
- * - The write counters are stored only while a member has newer writes than the running cluster.
- * - `accounts` is stored in that case too, and while the SQL accounts differ between members.
+ * - While a member has newer writes than the running cluster, no field is left out.
+ * - While the SQL accounts differ between members, `accounts` is not left out.
  */
 function volatileFields(_: Status, allStatuses: Statuses): string[] {
   if (membersAheadOfCluster(statusesWhere(allStatuses, isServing), allStatuses).length > 0) return [];

@@ -46,7 +46,7 @@ import { connectToMember, type GaleraGuest } from "./guest";
 
 /** Seconds that members get to re-form the primary component by themselves, for example after a power loss. */
 export const quorumRecoverySeconds = 60;
-/** The timeout for wsrep recovery (InnoDB's log replay). It counts only the seconds without disk activity. */
+/** The wait for wsrep recovery (InnoDB's log replay) times out after this many seconds without disk activity. */
 const positionTimeoutSeconds = 900;
 
 /** Observes a member's packages, volume, data and database server, without changing them. */
@@ -101,14 +101,17 @@ const clusterFieldsOf = (view: WsrepStatus): { primary: boolean; state: string; 
   uuid: view.cluster_state_uuid,
 });
 
-/** The option file that a server was started with, the desired option file, and whether packages are up to date. */
+/** The facts that decide whether a running server is up to date. */
 interface SoftwareState {
+  /** The text of the option file that the server is running with. */
   running: string;
+  /** The text of the desired option file. */
   wanted: string;
+  /** Whether the packages are up to date. */
   upgraded: boolean;
 }
 
-/** Returns the status of a member whose server is running but does not respond to root. */
+/** Returns the status of a member whose server is running, but did not answer the wsrep status query. */
 function unresponsiveStatus(
   title: string,
   { state, why }: ServerState,
@@ -127,10 +130,11 @@ function unresponsiveStatus(
 }
 
 /**
- * Compares a running server with the desired settings and packages.
+ * Compares a running server with the desired settings and packages, and returns two fields of its status:
  *
  * - `current` is false if the server needs a restart.
- * - `configured` is false if its files are outdated, or if it only lacks settings that can be applied at runtime.
+ * - `configured` is false if the server's files are outdated. It is also false if settings have changed and the server
+ *   needs no restart, so that the `configure` step applies them at runtime.
  */
 async function checkPendingChanges(
   guest: GaleraGuest,
@@ -156,8 +160,8 @@ async function observeServer(guest: GaleraGuest): Promise<ServerState> {
 }
 
 /**
- * Waits until the server has joined the primary component or has stopped, and returns its state. The wait also ends if
- * the server rejects root or is receiving a state transfer. On a timeout, returns the state that was seen last.
+ * Waits until the server has joined the primary component or has stopped, and returns its state. The wait ends early if
+ * the server denies the root login or is receiving a state transfer. On a timeout, returns the last observed state.
  */
 async function waitForSettledServer(guest: GaleraGuest): Promise<ServerState> {
   let lastObserved: ServerState = { state: "", why: "" };
@@ -178,11 +182,12 @@ async function waitForSettledServer(guest: GaleraGuest): Promise<ServerState> {
 }
 
 /**
- * Fills in the state UUID and seqno of data that was not shut down cleanly, by running wsrep recovery.
+ * Runs wsrep recovery to fill in the state UUID and seqno of data that was not shut down cleanly.
  *
  * The recovery replays InnoDB's log, as any start would. It runs in a systemd unit, so it survives a dropped
- * connection. Its result is kept in a file until the server next starts. With `passive`, that file is read but no
- * recovery is run.
+ * connection. Its result is kept in a file until the server next starts.
+ *
+ * If `passive` is true, no recovery is run, and only the result of an earlier recovery is used.
  */
 async function withRecoveredPosition(
   guest: GaleraGuest,

@@ -103,10 +103,11 @@ export const isReservedSetting = (key: string): boolean => reservedSettingReason
 
 const matchesNothing = /(?!)/;
 /**
- * Options for which the server accepts values that break a cluster. Each entry has a pattern for the safe values, and
- * the text of the error message. The effects were verified on real members.
+ * Server options that break a cluster when set to certain values, as verified on real members. Each entry has a pattern
+ * that matches the safe values, and the text of the error message.
  *
- * The server itself reports such a value late (when it initializes data or a member joins) or never.
+ * The server cannot be relied on to reject an unsafe value. Some values cause no error at all. Others fail only later,
+ * when the data directory is initialized or a member joins.
  */
 const restrictedValues: Record<string, [RegExp, string]> = {
   innodb_page_size: [
@@ -135,10 +136,12 @@ const restrictedValues: Record<string, [RegExp, string]> = {
  */
 const maxValueBytes = 4000;
 /**
- * Characters that an option's value must not contain, because two tools print values without escaping them:
+ * Characters that an option's value must not contain. Two tools print values unescaped, so their output would be
+ * parsed incorrectly:
  *
- * - `mariadbd --help --verbose`, which this package reads to apply settings at runtime. Later lines would be lost.
- * - `my_print_defaults`, which the state transfer scripts read. Each later line would become a separate option.
+ * - `mariadbd --help --verbose`: this package reads it to apply settings at runtime, and would see only the first line
+ *   of the value.
+ * - `my_print_defaults`: the state transfer scripts read it, and would take each line as a separate option.
  */
 const valueTerminators = /[\0\r\n]/;
 

@@ -68,11 +68,14 @@ interface PlanContext extends CommonPlanContext<Status> {
   running: string[];
   /** Desired members whose server is running but unresponsive. */
   silent: string[];
-  /** The unresponsive members whose option file this plan rewrites. */
+  /** The members in `silent` whose configuration is outdated. The plan updates them, and restarts them if needed. */
   unconfigured: string[];
-  /** How to start the stopped cluster. Undefined if it may be running, or if no member can be chosen yet. */
+  /**
+   * How to start the cluster if it is stopped. Undefined if a member is serving or unresponsive, or if the member to
+   * bootstrap from cannot be chosen yet.
+   */
   start?: ClusterStartChoice;
-  /** The name of the member that bootstraps the cluster. The list is empty if no bootstrap is planned. */
+  /** A list with the one member that bootstraps the cluster, or an empty list if no bootstrap is planned. */
   seed: string[];
   /** Desired members that have to join. Excludes members that are serving, unresponsive or about to bootstrap. */
   joining: string[];
@@ -85,12 +88,12 @@ interface PlanContext extends CommonPlanContext<Status> {
  *
  * The steps come in this order:
  *
- * 1. Hosts are set up. This writes the address lists, so a member that restarts midway knows every future member.
+ * 1. Hosts are set up. Each option file now lists all desired members, so a member that restarts midway can find them.
  * 2. New and stopped members join, one at a time.
  * 3. Outdated members get a rolling restart.
  * 4. Members that are no longer desired are removed, one at a time.
  *
- * The host of a member that is being removed is set up only if its data is needed to start the cluster.
+ * Step 1 skips the members that are being removed, unless their data may be needed to start the cluster.
  */
 export function plan(desired: DesiredClusterState, observed: Record<string, Status>): Step<Action>[] {
   const membership = groupMembersForPlanning(desired, observed, model.afterServerReplaced);
@@ -149,7 +152,10 @@ function finalVerifyStep(steps: Step<Action>[], context: PlanContext): Step<"ver
   return isRecoveryOff ? [{ ...verify, note: "switches automatic recovery on" }] : [];
 }
 
-/** Returns a step without members. It stands for work whose members are known only after the earlier steps have run. */
+/**
+ * Returns a step with an empty member list. It shows in the plan that an action will follow, although the members for
+ * that action can be chosen only after the earlier steps have run.
+ */
 const placeholderStep = (action: Action): Step<Action> => ({ do: action, on: [] });
 
 const planOrderedShutdown = (members: string[], counted: Statuses, observed: Record<string, Status>): Step<"hold">[] =>
@@ -174,8 +180,10 @@ function shutdownBatches(remaining: string[], observed: Record<string, Status>):
 const isSilent = ({ is }: Status): boolean => is === "silent";
 
 /**
- * Returns the members that are up or starting although no member is serving. Returns an empty list if a desired member
- * is unresponsive, because that member may be in a running cluster.
+ * Returns the members whose servers are up or starting in a cluster that has lost quorum.
+ *
+ * Returns an empty list if any member is serving. The list is also empty if a desired member is unresponsive, because
+ * that member may still be part of a running cluster.
  */
 const membersWithoutQuorum = ({ counted, staying }: Membership<Status>): string[] =>
   [...memberNamesWhere(counted, isServing), ...memberNamesWhere(staying, isSilent)].length > 0
@@ -211,8 +219,8 @@ const chooseStart = ({ recovery }: DesiredClusterState, counted: Statuses): Clus
   recovery ? resolveForcedBootstrap(recovery, counted) : chooseBootstrapMember(counted);
 
 /**
- * Returns the final steps of a partial plan. After these steps, the members are observed again and the rest is planned.
- * Returns an empty list if the whole plan can be made now.
+ * Handles the case in which the whole plan cannot be made yet. Returns the steps to run before the members are observed
+ * again and planning continues. Returns an empty list if the whole plan can be made now.
  */
 function stepsBeforeReplanning({ running, silent, unconfigured, start, counted }: PlanContext): Step<Action>[] {
   // Either no member reports whether a cluster is running, or an unresponsive member is about to get a larger volume.
@@ -224,8 +232,8 @@ function stepsBeforeReplanning({ running, silent, unconfigured, start, counted }
 }
 
 /**
- * Plans to stop the members that are up outside the primary component, so that they can join again. These members have
- * had time to reconnect, and do not count towards any quorum.
+ * Plans to stop the members that are up but outside the primary component, so that a later step can rejoin them. They
+ * have already had time to reconnect by themselves. Stopping them is safe, because they do not count towards quorum.
  */
 const stopNonPrimaryMembers = ({ staying }: PlanContext): Step<"stop">[] =>
   parallelSteps(
@@ -339,8 +347,8 @@ function restartMembers(context: PlanContext): Step<Action>[] {
 }
 
 /**
- * Checks whether a member must restart to stop trusting a removed CA. Galera can load more CAs at runtime, but drops
- * one only when it restarts. A member that never held the data of a working cluster does not need this restart.
+ * Checks whether a member must restart to stop trusting a removed CA. Galera can load a new CA at runtime, but drops an
+ * old one only when it restarts. A member that is still being created (`hasHadData` is false) is exempt.
  */
 const trustsRemovedAuthority = (authorities: string[], status: GaleraHostStatus): boolean =>
   status.hasHadData && (status.remembers === true || trustsObsoleteCa(authorities, status));
@@ -365,8 +373,9 @@ const removeLeavingMembers = ({ desired, counted, seed }: PlanContext): Step<"le
   );
 
 /**
- * Checks whether the marker file on any member's volume is outdated. In a healthy cluster, each file records only that
- * the volume holds data. It does not record a removal, a shutdown or a forced recovery.
+ * Checks whether the marker file on any member's volume needs an update. In a healthy cluster, each file has
+ * `hasHadData` set, and has no leftover record of a removal (`left`), a shutdown (`held`) or a forced recovery
+ * (`chosenOver`).
  */
 const hasStaleMarkers = ({ guests }: PlanContext): boolean =>
   guests.some(

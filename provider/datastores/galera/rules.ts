@@ -52,15 +52,18 @@ export function checkSafetyRules(observed: Omit<Membership, "running">): Refused
 const membersWithRelevantData = ({ running, counted, staying }: Membership): Statuses =>
   running.length > 0 ? staying : counted;
 
-/** Filters out the members whose data the operator gave up in a forced recovery. That data blocks no plan. */
+/**
+ * Filters out the members whose data the operator abandoned in a forced recovery, so that the safety rules ignore them.
+ */
 const withoutAbandonedMembers = (statuses: Statuses, running: Statuses): Statuses =>
   statuses.filter(([name, status]) => !wasDataGivenUpInForcedRecovery(running, name, status));
 
 /**
  * Refuses if a member that once had data now has none.
  *
- * If all members are down, the `recovery` argument overrides this rule, because only the operator can know that a
- * volume is lost. A running cluster has no override, because it loses nothing by waiting for the volume.
+ * If all members are down, the operator can override this rule with the `recovery` argument, because only the operator
+ * can know that a volume is lost for good. No override exists while the cluster is running: clients are still served,
+ * so there is time to find the volume.
  */
 const checkNoDataVanished: Rule = (membership) => {
   const { counted, running, recovery } = membership;
@@ -91,8 +94,8 @@ const checkNoPrimaryComponent: Rule = ({ counted: statuses }) =>
   );
 
 /**
- * Refuses to drop an unreachable member that is listed in the `forget` argument while no cluster is running. This
- * cannot be overridden, because the unreachable member may still be running.
+ * Refuses to use the `forget` argument, which removes unreachable members, while no cluster is running. The operator
+ * cannot override this rule, because an unreachable member may still be running.
  */
 const checkNoMemberIsForgotten: Rule = ({ counted: statuses, forgotten }) =>
   forgotten.length > 0 &&
@@ -115,7 +118,9 @@ const checkSingleStateUuid: Rule = ({ counted: statuses, running }) =>
     `the members belong to two clusters, so decide which one to keep. On each member of the other cluster, ${moveDataAsideInstructions}`,
   );
 
-/** Refuses to join a member that has newer writes than the running cluster, because joining would erase them. */
+/**
+ * Refuses if a member outside the running cluster has newer writes than the cluster, because joining would erase them.
+ */
 export function checkNoMemberHasNewerWrites({
   sights: statuses,
   running,

@@ -14,10 +14,10 @@ import {
  * - `none`: there is no data.
  * - `whole`: the data is consistent.
  * - `torn`: the server lost power during a DDL statement, so grastate.dat has no state UUID. InnoDB can recover it.
- * - `partial`: a state transfer is incomplete. It was interrupted, or it was not flushed to disk before a power loss.
+ * - `partial`: a state transfer is incomplete. If it was interrupted, the state UUID is unknown. If it finished but was
+ *   not flushed to disk before a power loss, the state UUID may be known.
  *
- * Partial data has a known state UUID only in the second case. `seqno` is -1 if it is unknown. `asked` is false if the
- * seqno is unknown because wsrep recovery was skipped.
+ * `seqno` is -1 if it is unknown. If the reason is that wsrep recovery was skipped, `asked` is set to false.
  */
 export type DataDirectoryState =
   | { is: "none" }
@@ -25,12 +25,15 @@ export type DataDirectoryState =
 
 /** The state of a reachable member's host: its packages, volume and configuration. */
 export interface GaleraHostStatus extends PreparedMember {
-  /** Set if the member keeps an older major version's default settings, to match the members that it joined. */
+  /**
+   * Set if an upgraded member still uses the default settings of the previous major version. It keeps them during a
+   * rolling upgrade, so that it behaves like the members that are not upgraded yet.
+   */
   olderDefaults?: true;
   /** The major version of the member's system tables, as recorded by `mariadb-upgrade`. */
   tables?: string;
   /**
-   * The data that the operator gave up by forcing a recovery from this member. Maps the name of each affected member to
+   * The data that the operator abandoned by forcing a recovery from this member. Maps each affected member's name to
    * a fingerprint of its data. It is stored in the marker file on this member's volume.
    */
   chosenOver?: Record<string, string>;
@@ -40,10 +43,11 @@ export interface GaleraHostStatus extends PreparedMember {
 }
 
 /**
- * The observed state of a Galera member. `silent` means that the server runs but does not respond to root.
+ * The observed state of a Galera member. `is: "silent"` means that the server is running, but that this package cannot
+ * query it as the root user. The less obvious fields are:
  *
- * - `lockedOut`: the server no longer accepts root.
- * - `current`: no restart is pending.
+ * - `lockedOut`: the server denies the root login, or root has lost its privileges.
+ * - `current`: the server is up to date, so it needs no restart.
  * - `committed`: the seqno of the last committed write.
  * - `written`: the bytes that the member has replicated for its own clients since it started.
  * - `accounts`: a value that identifies the set of SQL accounts on the member.
@@ -75,7 +79,7 @@ export const isServingWsrepState = (primary: boolean, state = ""): boolean =>
   primary && ["Synced", "Donor/Desynced"].includes(state);
 
 export const isServing = (status: Status) => status.is === "up" && isServingWsrepState(status.primary, status.state);
-/** Checks whether a member's server is running but no longer accepts root as its administrator. */
+/** Checks whether a member's server is running, but denies the root login or gives root no privileges. */
 export const isRootLoginRejected = (status: Status): boolean => status.is === "silent" && status.lockedOut === true;
 export const isUpOrStarting = ({ is }: Status) => is === "up" || is === "starting";
 /** Checks whether a member's server is running, or would start at the next boot. */
@@ -127,8 +131,8 @@ const lastCommittedOf = (status: Status): number | undefined => (status.is === "
  * Returns the members that are outside the running cluster but have newer writes. Such a member has the cluster's state
  * UUID and a higher seqno than every serving member.
  *
- * A member that is catching up inside the cluster is never returned. Its seqno can look higher only because it was read
- * a moment later.
+ * Members that are catching up inside the cluster are excluded. The members are not all observed at the same instant,
+ * so such a member can appear to be ahead when it is not.
  */
 export function membersAheadOfCluster(running: Statuses, statuses: Statuses): Statuses {
   if (running.length === 0) return [];

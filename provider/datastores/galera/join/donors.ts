@@ -5,11 +5,10 @@ import { wsrepStatusOf } from "../sql";
 import { connectToMember } from "../guest";
 
 /**
- * Returns the value of `wsrep_sst_donor` for a joining member. Members with the fewest client writes come first,
- * because a donor may fall behind.
+ * Returns the value of `wsrep_sst_donor` for a joining member: a list of donors in order of preference. `eligible` is
+ * the subset of the `running` members that may be donors.
  *
- * `eligible` lists the running members that may be donors. If every running member is eligible, the value ends with a
- * comma, which lets Galera fall back to a donor that is not listed.
+ * Members with the fewest client writes come first, because a donor can lag while it sends a state transfer.
  */
 export async function chooseDonors(
   cluster: GaleraContext,
@@ -27,6 +26,7 @@ export async function chooseDonors(
     );
   const byWrites = await sortedByWrites(cluster, candidates);
   const donors = byWrites.slice(0, Math.max(1, byWrites.length - 1));
+  // A trailing comma lets Galera fall back to a donor that is not listed.
   return `${donors.join(",")}${allowsAnyDonor ? "," : ""}`;
 }
 
@@ -38,7 +38,10 @@ export async function chooseDonors(
 const isPrefixOfAnother = (name: string, names: string[]): boolean =>
   names.some((other) => other !== name && other.startsWith(name));
 
-/** Sorts members by client writes, fewest first: by the bytes written between two samples, then by the total. */
+/**
+ * Sorts members by how much their clients are writing right now, least first. Ties are broken by the total bytes
+ * written since the server started.
+ */
 async function sortedByWrites(cluster: GaleraContext, members: string[]): Promise<string[]> {
   const bytesWritten = async (name: string) =>
     Number((await wsrepStatusOf(await connectToMember(cluster, name)))?.replicated_bytes ?? 0);

@@ -24,9 +24,10 @@ ${recordEvictionScript}
 });
 
 /**
- * Lines for the database's systemd unit that keep a member from starting after the cluster evicted it as inconsistent.
- * A start would trigger a full state transfer and overwrite what may be the only copy of some rows. `pulumi up` moves
- * the data aside first, and then starts the member.
+ * The systemd unit lines that keep the database from starting on a member that the cluster evicted as inconsistent.
+ *
+ * Starting it would trigger a full state transfer, which overwrites what may be the only copy of some rows. `pulumi up`
+ * moves the data aside before it starts such a member.
  */
 export const unitLinesBlockingEvictedStart = [
   `ExecCondition=+/bin/sh -c '[ ! -e ${markerFile} ] || { echo "not started: the others excluded it, and its rows may be the only copy: the next pulumi up keeps them and starts it"; exit 1; }'`,

@@ -9,13 +9,10 @@ import { connectToMember, connectToOtherMembers, type GaleraGuest } from "../gue
 
 /** The expected downtime, in seconds, for rebuilding a member's server and installing its packages. */
 const rebuildSeconds = 900;
-/**
- * Two constants for estimating how long a major upgrade takes:
- *
- * - From this MariaDB version on, the upgrade copies every system-versioned table.
- * - A busy machine copies this many bytes per second.
- */
-const [firstVersionThatCopiesTables, copyBytesPerSecond] = ["11.5", 10 * 2 ** 20];
+/** An upgrade from an older MariaDB version to this one, or to a later one, copies every system-versioned table. */
+const firstVersionThatCopiesTables = "11.5";
+/** The assumed speed at which a busy machine copies tables during an upgrade. */
+const copyBytesPerSecond = 10 * 2 ** 20;
 
 /** Returns the size in bytes of a member's write-set cache (Galera parameters: gcache.size). */
 async function cacheSizeBytes(guest: GaleraGuest): Promise<number> {
@@ -25,11 +22,12 @@ async function cacheSizeBytes(guest: GaleraGuest): Promise<number> {
 }
 
 /**
- * The size of the oldest part of the gcache, which Galera does not use for incremental transfers (IST). The size is a
- * fraction of the cached writes, up to a maximum number. These writes may be purged before they are sent
- * (`group_find_ist_donor` in gcs_group.cpp).
+ * The fraction of the gcache that Galera does not use for incremental transfers (IST). It skips the oldest writes,
+ * because they may be purged before they are sent (`group_find_ist_donor` in gcs_group.cpp).
  */
-const [reservedFraction, maxReservedWrites] = [1 / 128, 2 ** 20];
+const reservedFraction = 1 / 128;
+/** The upper limit on the number of writes that `reservedFraction` excludes. */
+const maxReservedWrites = 2 ** 20;
 
 /** Returns the lowest seqno from which a joiner can get an incremental transfer (IST) from these members. */
 function oldestUsablePosition(views: (WsrepStatus | undefined)[]): number {
@@ -42,7 +40,7 @@ function oldestUsablePosition(views: (WsrepStatus | undefined)[]): number {
 interface CacheCapacity {
   /** The number of recent writes that are cached now. */
   writes: number;
-  /** The seconds of writes that a full gcache holds at the current write rate. */
+  /** How many seconds a write stays in the gcache, at the current write rate. */
   seconds: number;
   /** The current write rate, in bytes per second. */
   bytesPerSecond: number;
@@ -153,7 +151,10 @@ const fetchOldestUsablePosition = async (cluster: GaleraContext, members: string
     await Promise.all(members.map(async (name) => wsrepStatusOf(await connectToMember(cluster, name)))),
   );
 
-/** Checks whether a stopped member can catch up by IST from a gcache that starts at the seqno `from`. */
+/**
+ * Checks whether a stopped member can catch up by an incremental transfer (IST). `from` is the oldest seqno that the
+ * donors can still send.
+ */
 const canCatchUpIncrementally = (status: Status, from: number): boolean =>
   status.is === "down" &&
   status.data.is === "whole" &&

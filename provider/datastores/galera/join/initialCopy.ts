@@ -19,7 +19,7 @@ const streamVersionFile = `find ${data} -maxdepth 1 -name '*_upgrade_info' -prin
 /**
  * A shell script that prints a base64-encoded backup of a running server. It prints nothing in these cases:
  *
- * - The cluster is not new.
+ * - The cluster is past its initial creation, which the `hasHadData` flag on the server's volume shows.
  * - The data is larger than `maxCopyMiB`.
  * - The binary log or `wsrep_gtid_mode` is on, because the backup lacks the GTID state.
  */
@@ -45,11 +45,12 @@ sync -f "$new"; mv -T "$new" ${data}
 ${flushStateTransferScriptPath}`;
 
 /**
- * Copies another member's data to an empty member of a new cluster, following MariaDB's "Manual SST of Galera Cluster
- * Node with mariadb-backup". The member then needs only the later writes when it joins.
+ * Speeds up the creation of a cluster by copying a running member's data to an empty member. When the empty member then
+ * joins, it needs only the writes made since the copy. The method is MariaDB's "Manual SST of Galera Cluster Node with
+ * mariadb-backup".
  *
- * The server's built-in state transfer does the same, but first waits ten seconds, which is most of the time that an
- * empty member takes to join. If the copy fails, the built-in transfer is the fallback.
+ * The copy avoids MariaDB's built-in state transfer, which spends most of its time on an initial ten-second wait. If
+ * the copy fails, the member uses the built-in transfer.
  */
 export async function copyDataToNewMember(from: GaleraGuest, to: GaleraGuest): Promise<void> {
   if (to.vendor.upgradesItself) return;

@@ -26,8 +26,8 @@ import { sstCompleteShellCondition, raiseOpenFileLimit } from "./transfer";
 import { connectToMember, type GaleraGuest } from "../guest";
 
 /**
- * Joins a member to the running cluster. It receives only the writes that it missed (IST) if its data allows that, and
- * otherwise a full state transfer (SST) from a donor.
+ * Starts a member and adds it to the running cluster. If possible, the member receives only the writes that it missed
+ * (IST). If not, it receives a full state transfer (SST) from a donor.
  */
 export const joinMemberToCluster: ActionHandler = async (cluster, member) => {
   const guest = await connectToMember(cluster, member.name);
@@ -51,7 +51,10 @@ export const joinMemberToCluster: ActionHandler = async (cluster, member) => {
   await guest.run("systemctl unset-environment MYSQLD_OPTS");
 };
 
-/** Returns the other running members. Refuses if there are none, because this member would form a separate cluster. */
+/**
+ * Returns the other members that are serving. Refuses if there are none: with no cluster to join, the given member
+ * would form a separate one.
+ */
 async function requireRunningPeers(cluster: GaleraContext, { name }: Member): Promise<string[]> {
   const others = await findServingMembers(
     cluster,
@@ -80,7 +83,8 @@ async function prepareData(cluster: GaleraContext, member: Member, others: strin
  * Observes a joining member and returns its status. Refuses if the member has newer writes than the running members,
  * because joining would erase them.
  *
- * The planner has the same check, but cannot read the seqno on a replaced server before MariaDB is installed.
+ * This repeats a check of the planner. The planner can miss the newer writes on a replaced server, because their seqno
+ * can be read only after MariaDB is installed.
  */
 async function refuseIfMemberIsAhead(cluster: GaleraContext, member: Member, others: string[]): Promise<Status> {
   const statuses = await Promise.all(
@@ -100,13 +104,15 @@ async function refuseIfMemberIsAhead(cluster: GaleraContext, member: Member, oth
 const printIfTransferInterrupted = `${sstCompleteShellCondition} || echo cut`;
 
 /**
- * Prepares a member's volume for a join, in one of these ways:
+ * Prepares a member's volume so that the member can join the cluster:
  *
- * - If the cluster evicted the member as inconsistent, moves its data aside, because the join would erase it.
- * - If an incomplete state transfer left data that MariaDB cannot open, moves that data aside.
- * - Otherwise, clears the flags in the volume's marker file that keep the server from starting (`left` and `held`).
+ * - If the cluster evicted the member as inconsistent, its data is moved aside, because joining would erase it.
+ * - If an incomplete state transfer left data that MariaDB cannot open, that data is moved aside.
+ * - In all other cases, the volume's marker file is updated to allow a start. The file blocks a start after the member
+ *   was removed (`left`) or the cluster was stopped on purpose (`held`).
  *
- * Moving data aside clears the `hasHadData` flag. Returns true if the caller must set that flag again after the join.
+ * Moving data aside also marks the volume as empty, by clearing `hasHadData` in the marker file. Returns true if the
+ * caller must set `hasHadData` again once the member has joined.
  */
 async function prepareVolumeForJoin(cluster: GaleraContext, member: Member, isDown: boolean): Promise<boolean> {
   const guest = await connectToMember(cluster, member.name);
@@ -131,14 +137,16 @@ async function prepareVolumeForJoin(cluster: GaleraContext, member: Member, isDo
 const transferIsComplete = stateTransferFlushedCondition(`${mountPoint}/${stateTransferIndicatorFile}`, mountPoint);
 /**
  * Returns a shell command that deletes a stopped member's `grastate.dat` if a power loss interrupted its last state
- * transfer. Without that file the member requests a full state transfer, however complete its data looks.
+ * transfer. The data may look complete even so. Deleting the file makes the member request a full state transfer.
  */
 const discardIncompleteTransferScript = (unit: string): string =>
   `case "$(systemctl is-active ${unit} || true)" in inactive|failed) ${transferIsComplete} || rm -f ${data}/grastate.dat;; esac`;
 
 /**
- * Returns shell commands that start the server with extra options, for this start only. The commands first clear any
- * bootstrap flag that a killed bootstrap left in /run. That flag would make the server bootstrap a new cluster.
+ * Returns shell commands that start the server with extra options, for this start only.
+ *
+ * An interrupted bootstrap can leave its "new cluster" flag in /run. The commands delete that flag first, so that the
+ * server joins the running cluster and does not bootstrap a new one.
  */
 function startScript(guest: GaleraGuest, options: string): string {
   const { unit } = guest.vendor;

@@ -48,10 +48,10 @@ export async function hasUnreadableData(guest: GaleraGuest): Promise<boolean> {
 }
 
 /**
- * Moves aside the data of an incomplete state transfer, which MariaDB cannot open.
+ * Moves aside the unreadable data that an incomplete state transfer left behind.
  *
- * It first clears the volume's `hasHadData` flag, because that flag keeps the server from starting without data. The
- * caller sets the flag again after the member has received its data.
+ * The server refuses to start without data while the volume's marker file says `hasHadData`. This function therefore
+ * clears that flag first. The caller sets it again after the member has received its data.
  */
 export async function moveUnreadableDataAside(
   guest: GaleraGuest,

@@ -10,11 +10,10 @@ export const sstCompleteShellCondition = stateTransferFlushedCondition(`$root/${
 export const maxOpenFiles = 1_048_576;
 
 /**
- * Raises the open file limit of a running server, without a restart. Processes that the server starts later inherit the
- * limit.
+ * Raises the open file limit of a running server, without a restart, so that the server can act as a donor.
  *
- * A donor's backup tool keeps one file open for each table and partition. The systemd units that earlier releases of
- * this package wrote allow only 32,768 open files.
+ * A donor starts a backup tool, which inherits the limit and keeps one file open for each table and partition. A server
+ * that an earlier release of this package started may open only 32,768 files, which can be too few.
  */
 export const raiseOpenFileLimit = (guest: GaleraGuest): Promise<string> =>
   guest.run(

@@ -101,8 +101,10 @@ export const printRecoveryStatusScript = (guest: GaleraGuest, spec: ClusterSpec<
   `${agentInstalledCondition(guest, member)} && ${membershipMatchesCondition(spec, member)} && [ ! -e ${recoveryPausedFlagFile} ] || echo recovery=off`;
 
 /**
- * Switches automatic recovery off if the list of members is about to change. Reverting the change does not switch it on
- * again, because a member that joined in the meantime may hold the newest data until it is removed.
+ * Switches automatic recovery off if the cluster's members are about to change, by deleting the agent's member list.
+ *
+ * Recovery stays off until `enableAutomaticRecovery` runs, even if the operator reverts the change. A new member may
+ * have joined in the meantime and hold the newest data, and an agent with the old list would ignore it.
  */
 export async function disableRecoveryIfMembersChange(
   guest: GaleraGuest,

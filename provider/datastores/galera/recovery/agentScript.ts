@@ -31,8 +31,9 @@ const killAfterSeconds = 2;
 /**
  * Returns a script that prints a member's state for the recovery agent (see report.py).
  *
- * The order of the reads matters: first the agent's vote (`bootstrapVoteFile`), then the unit's state, then the data. A
- * stopped server cannot start while the vote file exists, so the data cannot change after it is read.
+ * The script must read in this order: `bootstrapVoteFile`, then the state of the systemd unit, then the data. A stopped
+ * server cannot start while that file exists. So if the file exists and the unit is stopped, the data cannot change
+ * after it is read.
  */
 function observeScript(guest: GaleraGuest): string {
   const { unit, daemon, optionsFile, upgradesItself } = guest.vendor;
@@ -70,7 +71,8 @@ root=${mountPoint}${inspectDataScript}`;
 }
 
 /**
- * Returns a script that asks the server to stop, without waiting. The recovery agent repeats it until it has stopped.
+ * Returns a script that asks the server to stop, and does not wait. The recovery agent runs the script repeatedly until
+ * the server is down.
  */
 const stopScript = (unit: string): string => `touch ${stoppedForRecoveryFlagFile}; rm -f ${recoveredPositionFile}
 read -r now _ </proc/uptime; now=\${now%.*}
@@ -86,8 +88,9 @@ const writePromiseScript = `echo "$2 $3" >${bootstrapVoteFile}.new; sync ${boots
 mv ${bootstrapVoteFile}.new ${bootstrapVoteFile}; sync -f ${mountPoint}`;
 
 /**
- * Returns a script with which the recovery agent bootstraps the cluster. The script first closes the agent's vote for
- * the current election round, so that the agent cannot bootstrap twice in one round, even after a crash.
+ * Returns the script with which the recovery agent bootstraps the cluster after its member has won the election. The
+ * script first clears the agent's vote (see `bootstrapVoteFile`). Without a vote, the agent cannot bootstrap a second
+ * time in the same election round, even after a crash.
  */
 const bootstrapScript = (unit: string): string => `${closeBootstrapVoteScript}
 ${restoreStateUuidScript}

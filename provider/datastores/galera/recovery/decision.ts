@@ -15,10 +15,10 @@ import {
 /**
  * Checks whether the operator may force the cluster to start from this member's data.
  *
- * - The data must be complete, because the operator cannot judge incomplete data.
- * - Its state UUID must be known, because a start without it would generate a new one.
+ * - The data must be complete, because the operator cannot tell what an unfinished state transfer left out.
+ * - The data's state UUID must be known, because Galera would otherwise generate a new one at startup.
  *
- * A missing UUID is accepted while the host is not set up yet, because wsrep recovery may still find it.
+ * On a host that is not set up yet, the UUID may be missing, because wsrep recovery may still find it after the setup.
  */
 const isRecoveryCandidate = (status: Status): boolean =>
   status.is === "down" &&
@@ -50,14 +50,11 @@ function forcedRecoveryInstructions(statuses: Statuses): string {
 export const errorSuggestingForcedRecovery = (rule: string, statuses: Statuses, wayForward: string): Refused =>
   new Refused(rule, describeMembers(statuses), `${wayForward}${forcedRecoveryInstructions(statuses)}`);
 
-/**
- * The operator's choice of data from which to restart a stopped cluster.
- *
- * - `on` is the member to bootstrap from.
- * - `over` maps each member whose diverging data is given up to a fingerprint of that data.
- */
+/** The operator's choice of the member from whose data a stopped cluster restarts. */
 export interface ForcedRecovery {
+  /** The member to bootstrap from. */
   on: string;
+  /** The other members whose data may diverge and is abandoned. Maps each name to a fingerprint of that data. */
   over: Record<string, string>;
 }
 
@@ -117,12 +114,12 @@ export function resolveForcedRecovery(
 }
 
 /**
- * Checks whether a member may have data that is missing on the member chosen for bootstrap. Any of these is a sign:
+ * Checks whether a member may have writes that the member chosen for bootstrap lacks. Returns true in these cases:
  *
- * - Its state UUID is different.
- * - Its seqno is higher or unknown.
- * - Its data has disappeared.
- * - `safe_to_bootstrap` is set, so the member may have accepted writes while it ran alone.
+ * - The two members have different state UUIDs.
+ * - The member's seqno is unknown, or is higher than the chosen member's.
+ * - The member's data has disappeared.
+ * - The member has `safe_to_bootstrap` set, so it may have accepted writes while it ran alone.
  */
 function mayHaveDivergingData(chosen: Status, status: Status): boolean {
   if (status.is !== "down") return false;
@@ -140,9 +137,10 @@ function mayHaveDivergingData(chosen: Status, status: Status): boolean {
 }
 
 /**
- * Checks whether the operator gave up this member's current data by forcing a recovery from another member. The choice
- * is recorded on the volume of that other member, so an interrupted run can resume. `origin` lists the members whose
- * records are searched.
+ * Checks whether the operator abandoned this member's current data by forcing a recovery from a different member.
+ *
+ * A forced recovery records the abandoned data on the volume of the member that it bootstraps, so that an interrupted
+ * run can resume. `origin` lists the members whose volumes may have that record.
  */
 export const wasDataGivenUpInForcedRecovery = (origin: Statuses, name: string, status: Status): boolean =>
   status.is === "down" &&

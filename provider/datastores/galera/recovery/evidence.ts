@@ -4,8 +4,8 @@ import type { Status, Statuses } from "../status";
 /**
  * Returns a string that identifies a stopped member's data: its state UUID, its seqno and whether it is complete.
  *
- * The string must stay the same while a recovery is being prepared. So it does not depend on `safe_to_bootstrap`, or on
- * whether the seqno came from grastate.dat or from InnoDB.
+ * The string ignores `safe_to_bootstrap`, and whether the seqno came from grastate.dat or from InnoDB. Both can change
+ * while a recovery is being prepared, and the string must stay the same during that time.
  */
 export function memberDataFingerprint(status: Status): string {
   if (status.is !== "down") return status.is;

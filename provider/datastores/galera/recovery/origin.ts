@@ -13,8 +13,11 @@ import {
 } from "../status";
 
 /**
- * How a stopped cluster is started: `do` is the action, and `on` is the member to bootstrap from. `over` is set only if
- * the operator forced this choice, and identifies the data that is given up on other members.
+ * Describes how a stopped cluster is started.
+ *
+ * - `do` is the action of the plan's step.
+ * - `on` is the member to bootstrap from.
+ * - `over` identifies the data that is abandoned on other members. It is set only if the operator forced the recovery.
  */
 export type ClusterStartChoice = { do: "bootstrap" | "recover" } & (ForcedRecovery | { on: string; over?: undefined });
 
@@ -22,7 +25,8 @@ export type ClusterStartChoice = { do: "bootstrap" | "recover" } & (ForcedRecove
 type MemberWithData = { name: string } & GaleraHostStatus & Exclude<DataDirectoryState, { is: "none" }>;
 
 /**
- * Returns `recover` if the cluster was once fully created, or `bootstrap` if it is new or its creation was interrupted.
+ * Returns the action that starts a stopped cluster: `recover` for an existing cluster, or `bootstrap` for a new one. A
+ * cluster whose creation was interrupted still counts as new.
  */
 export const chooseBootstrapOrRecover = (statuses: Statuses): "bootstrap" | "recover" =>
   statuses.some(([, status]) => "hasHadData" in status && status.hasHadData) ? "recover" : "bootstrap";
@@ -82,10 +86,10 @@ function noCompleteDataRefusal(membersWithData: MemberWithData[], statuses: Stat
 }
 
 /**
- * Returns the members whose seqno is needed to find the newest data, but is unknown.
+ * Returns the members whose seqno is unknown, but is needed to find the newest data. Two cases need no seqno:
  *
- * - If some members have completed their setup (`hasHadData`), only they count. Clients never used the other members.
- * - A single copy of consistent data needs no seqno, because there is nothing to compare it with.
+ * - A member that never finished its setup (`hasHadData` is false), if another member did. It never served clients.
+ * - The only member with data, if that data is consistent. There is nothing to compare its seqno with.
  */
 function membersWithUnknownPosition(membersWithData: MemberWithData[], candidates: MemberWithData[]): MemberWithData[] {
   const needsComparison = membersWithData.length > 1 || candidates[0]!.is === "torn";

@@ -45,7 +45,7 @@ sleep 1; echo ---; ${showStatusCommand(guest)} || true`;
 const clientCommand = (guest: GaleraGuest, statement: string): string => `${guest.vendor.client} -e "${statement}"`;
 const showProcessList = "SHOW FULL PROCESSLIST";
 
-/** Clients notice delayed writes once flow control pauses the cluster for this fraction of the time. */
+/** The fraction of time that flow control must pause the cluster before clients notice delayed writes. */
 const noticeablePauseFraction = 0.1;
 
 /** Queries a member and returns its role, replication lag, version and any problem, for the `status` command. */
@@ -78,7 +78,10 @@ export async function reportMemberStatus(cluster: RunContext<Options>, { name }:
   };
 }
 
-/** Adds a long-running replicated write to the report. It is appended to any existing problem, which it may explain. */
+/**
+ * Adds a long-running replicated write to the report. If the report already has a problem, the write is mentioned after
+ * it, because the write may be the cause.
+ */
 function withSlowWrite(
   reportMemberStatus: MemberStatusRow,
   guest: GaleraGuest,

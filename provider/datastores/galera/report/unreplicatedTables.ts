@@ -16,8 +16,10 @@ const selectGenerator = `CONCAT('(SELECT ', QUOTE(CONCAT(TABLE_SCHEMA, '.', TABL
 FROM information_schema.TABLES WHERE ENGINE IN (${engineList}) AND TABLE_SCHEMA NOT IN ('mysql', 'information_schema', 'performance_schema', 'sys')`;
 
 /**
- * Returns a query that generates one SELECT for each unreplicated table. Each SELECT returns the table's name if it has
- * a row. Reading row counts instead would open every table.
+ * Returns a query that generates one SELECT statement for each unreplicated table. Each statement returns the table's
+ * name if the table has a row.
+ *
+ * The row counts in information_schema are not used, because reading them would open every table.
  */
 const candidateTablesQuery = (guest: GaleraGuest): string =>
   guest.vendor.name === "percona"
