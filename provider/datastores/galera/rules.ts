@@ -159,10 +159,10 @@ export function checkDonorVersion(
 
   const versions = donors.map((name) => `${name} runs ${preparedStatusOf(name).version}`).join(", ");
   const wayForward =
-    "join the member first, with the `version` and `image` that the other members have. Then change both in a separate `pulumi up`";
+    "add the member first, with the `version` and `image` that the other members have. Then change both in a separate `pulumi up`";
   const wasOpenedByNewVersion = emptyJoiners.some((name) => preparedStatusOf(name).writtenBy === desiredVersion);
   return new Refused(
-    "cannot join an empty member, because its state transfer needs a donor with the same major version",
+    "cannot add a member without data to the cluster, because its state transfer needs a donor with the same major version",
     `${emptyJoiners.join(", ")} would run ${desiredVersion}, but ${versions}`,
     wasOpenedByNewVersion
       ? `${wayForward}. Version ${desiredVersion} has already opened the member's data, so after reverting both arguments, ${recreateMemberAdvice}`

@@ -21,7 +21,7 @@ export async function chooseDonors(
   if (candidates.length === 0 && !allowsAnyDonor)
     throw new Refused(
       "cannot use a donor whose name is a prefix of another member's name",
-      `only ${eligible.join(", ")} can be the donor for ${joining.name}, and Galera matches donor names by prefix`,
+      `only ${eligible.join(", ")} can be the donor for ${joining.name} (the other members run a different major version), but Galera matches donor names by prefix`,
       "revert `version` and `image`, and run `pulumi up` to rejoin the member with its previous version",
     );
   const byWrites = await sortedByWrites(cluster, candidates);

@@ -134,7 +134,7 @@ export async function refuseIfGcacheTooSmall(cluster: GaleraContext, { name }: M
     throw new Refused(
       rule,
       "the other members have no cached writes",
-      "write to the database, then run `pulumi up` again. To cancel the upgrade, revert `version` and `image`",
+      "make a few writes to the database, because a member cannot catch up from an empty cache. Then run `pulumi up` again. To cancel the upgrade, revert `version` and `image`",
     );
   const copyNote = copySeconds > 0 ? `, including ${copySeconds} s to copy its system-versioned tables` : "";
   const requiredMiB = Math.ceil((capacity.bytesPerSecond * downtimeSeconds) / 2 ** 20);
@@ -188,7 +188,7 @@ export async function findEligibleDonors(
     throw new Refused(
       "cannot do a full state transfer between different major versions",
       `${name} has version ${joinerVersion}, the other members have ${[...new Set(versions)].join(", ")}, and their caches lack the writes that it missed`,
-      `revert \`version\` and \`image\`, and run \`pulumi up\` to rejoin the member with its previous version. If that run reports that ${joinerVersion} has already opened the data, ${recreateMemberAdvice}`,
+      `revert \`version\` and \`image\`, and run \`pulumi up\` to rejoin the member with its previous version. If that run refuses to downgrade the member because version ${joinerVersion} has already opened its data, ${recreateMemberAdvice}`,
     );
   return sameVersion;
 }

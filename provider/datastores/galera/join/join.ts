@@ -62,7 +62,7 @@ async function requireRunningPeers(cluster: GaleraContext, { name }: Member): Pr
   );
   if (others.length > 0) return others;
   throw new Refused(
-    "cannot join a member while the cluster is not running",
+    "cannot add a member to a cluster that is not running",
     "no other member is Synced or a donor",
     "run `pulumi up` again to make a new plan from the current state",
   );

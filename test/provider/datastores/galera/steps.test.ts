@@ -187,7 +187,7 @@ describe("galera steps", () => {
         const { three, ran } = guests({ "db-1": synced(1, { primary: false }) });
         await rejects(handlersByAction.join(three, member("db-2")), {
           name: "Refused",
-          message: /cannot join a member while the cluster is not running/,
+          message: /cannot add a member to a cluster that is not running/,
         });
         deepEqual(ran, []);
       }));

@@ -59,7 +59,7 @@ describe("galera: a rebuild for another major version", () => {
       const { ran, ended } = await rebuilt(keep(50));
       match(
         ended,
-        /^refused: cannot upgrade a member to a new major version unless the others can cache the writes it will miss\. Seen: the other members have no cached writes\. Way forward: write to the database, then run `pulumi up` again\. To cancel the upgrade, revert `version` and `image`/,
+        /^refused: cannot upgrade a member to a new major version unless the others can cache the writes it will miss\. Seen: the other members have no cached writes\. Way forward: make a few writes to the database, because a member cannot catch up from an empty cache\. Then run `pulumi up` again\. To cancel the upgrade, revert `version` and `image`/,
       );
       ok(!ran.some((line) => line.includes("systemctl stop") || line.startsWith("Nova")), ran.join("\n"));
     }));
