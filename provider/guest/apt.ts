@@ -22,11 +22,12 @@ export const aptGetCommand = [
 ];
 
 /**
- * The first lines of every package installation script. They wait for cloud-init, and define the shell function `fetch
- * SECONDS COMMAND`.
+ * The first lines of every package installation script. They do two things:
+ * - Wait for cloud-init to finish.
+ * - Define the shell function `fetch SECONDS COMMAND`, which runs a download with a timeout, up to three times.
  *
- * `fetch` tries a download up to three times if it times out. Other failures are not retried, because apt has already
- * retried them. Use `fetch` only for downloads: dpkg must never be interrupted.
+ * `fetch` retries only after a timeout, because apt retries other failures itself. Never run an installation with
+ * `fetch`, because the timeout could kill dpkg halfway.
  */
 const scriptPreamble = `
 ! command -v cloud-init >/dev/null || cloud-init status --wait >/dev/null || true
@@ -35,8 +36,8 @@ fetch() { for try in 1 2 3; do timeout "$@"; ended=$?; [ $ended = 124 ] || retur
 /**
  * Runs a package installation script and waits for it to finish.
  *
- * The script runs in a transient systemd unit, so that a lost connection does not interrupt dpkg. Write variables in
- * the script as `$name`, without braces, because systemd itself would expand the form with braces.
+ * The script runs in a transient systemd unit, so that a lost connection does not interrupt dpkg. In the script, write
+ * `$name` instead of `${name}`. systemd would expand `${name}` before the shell sees it.
  */
 export async function runAptScript(guest: Guest, script: string, seconds: number): Promise<void> {
   await guest.run(sh`systemctl reset-failed ${installUnit} 2>/dev/null || true

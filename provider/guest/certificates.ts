@@ -19,18 +19,21 @@ interface CertificateLocation {
 }
 
 /**
- * Returns the path of a flag file that means "the server has yet to reload its certificates". The file is created just
- * before the CA bundle changes, and removed after the reload.
+ * Returns the path of a flag file that exists while a certificate reload is pending. The file is created just before
+ * the CA bundle changes, and removed after the server has reloaded.
  *
- * The server's options file also lists the loaded CAs, but that list is not enough. After two interrupted runs, the
- * list may match the files on disk although a reload is still pending.
+ * The server's options file also records which CAs are loaded, but interrupted runs can leave that record out of date.
+ * It may then match the bundle on disk although the server still uses another bundle.
  */
 const reloadPendingFile = (folder: string): string => `${folder}/unread`;
 
 /** Returns a shell condition that is true if the server has no certificate reload pending. */
 export const certificatesLoadedCondition = (folder: string): string => sh`[ ! -e ${reloadPendingFile(folder)} ]`;
 
-/** Records that the server has reloaded its certificates. First write the loaded CAs to the server's options file. */
+/**
+ * Clears the flag that marks a certificate reload as pending. Call this only after the server has reloaded its
+ * certificates, and its options file records the loaded CAs.
+ */
 export const markCertificatesLoaded = (guest: Guest, folder: string): Promise<string> =>
   guest.run(sh`rm -f ${reloadPendingFile(folder)}`);
 
@@ -40,8 +43,10 @@ export const readCaBundle = (guest: Guest, { folder }: Pick<CertificateLocation,
 
 /**
  * Writes a member's CA bundle, and issues a new server certificate if the current one is not valid. `step` names the
- * phase of a CA rotation. The caller must list the CAs in the server's options file only after the server has loaded
- * them.
+ * phase of a CA rotation.
+ *
+ * The database server does not use the new files yet. The caller must make it reload them, then record the loaded CAs
+ * in its options file, and finally call `markCertificatesLoaded`.
  */
 export async function writeCertificates(
   guest: Guest,
@@ -73,8 +78,9 @@ export async function writeCertificates(
 }
 
 /**
- * Waits until each endpoint of the server presents a certificate from the CA that currently signs certificates.
- * `openssl` connects with the member's own certificate, because the server may require a client certificate.
+ * Waits until each endpoint of the server presents a certificate that was issued by the current signing CA.
+ *
+ * The check connects with the member's own certificate, because the server may require a client certificate.
  */
 export async function waitUntilCertificateIsServed(
   guest: Guest,

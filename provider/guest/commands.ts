@@ -18,7 +18,7 @@ import { sh } from "./shell";
 const probeTimeoutSeconds = 60;
 /** Timeout of a command that changes a guest. Longer work runs in a systemd unit, which the provider polls. */
 const runTimeoutSeconds = 900;
-/** Age at which a long-running helper command is restarted, because its memory use may grow with each request. */
+/** Age at which a `PersistentCommand` is restarted, because its memory use may grow with each request. */
 const persistentMaxAgeSeconds = 300;
 /** Extra time to wait for a command after its timeout, before the connection to the guest is destroyed. */
 const graceSeconds = 30;
@@ -27,15 +27,17 @@ const graceSeconds = 30;
 export type RunWithStreamedOutput = (command: string, to: Writable, until: AbortSignal) => Promise<void>;
 
 /**
- * Runs a mutating command as root with input of any length, and streams its output line by line. The guest rejects the
- * command unless this run holds the lease.
+ * Runs a mutating command as root with input of any length, and streams its output line by line. The command fails
+ * unless this `pulumi up` holds the guest's lease (a lock with a timeout).
  */
 export type RunWithStreamedInput = (command: string, from: Readable, to: Writable) => Promise<void>;
 
 /**
- * Returns shell commands that buffer all of standard input and check its length before the real command runs. A dropped
- * connection looks like a normal end of input, and truncated SQL may still be valid SQL. The input may be secret, so it
- * is buffered in a shell variable instead of a file.
+ * Returns shell commands that abort a script if its standard input was cut short. They read all of the input and check
+ * its length before the rest of the script runs.
+ *
+ * The check is needed because a dropped connection looks like a normal end of input, and truncated SQL may still be
+ * valid. The input may be secret, so it is buffered in a shell variable instead of a file.
  */
 const requireCompleteInputScript = (stdin: string): string =>
   stdin === ""

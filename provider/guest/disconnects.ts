@@ -26,8 +26,8 @@ export function closeConnection(ssh: NodeSSH): void {
 }
 
 /**
- * Destroys a connection on which a command hangs. This does not count as a drop, because the command would hang on a
- * new connection too.
+ * Destroys a connection on which a command hangs. The connection is recorded as closed instead of dropped, so that the
+ * run does not reconnect: the command would hang on a new connection too.
  */
 export function destroyHungConnection(ssh: NodeSSH): void {
   recordEndReason(ssh, "closed");

@@ -11,13 +11,15 @@ import {
 } from "./volume";
 
 /**
- * Path of the start guard, the script that decides whether the database's systemd unit may start. The script is written
- * before the member's first package is installed. If it exists, so do the other files that the unit needs.
+ * Path of the start guard, the script that decides whether the database's systemd unit may start.
+ *
+ * `installStartGuard` writes this script last, so its presence proves that the unit's drop-in and helper scripts exist
+ * too. All of them are written before the member's first package is installed.
  */
 export const startGuardScriptPath = "/usr/local/lib/datastores/may-start";
 /**
- * Directory of the lease files, which lock a guest for one `pulumi up`. A program on the guest that starts the database
- * by itself must first check the lease.
+ * Directory of the lease files, which lock a guest for one `pulumi up`. Programs on the guest, such as the Galera
+ * recovery agent, must check that no run holds the lease before they start the database.
  */
 export const guestLeaseDirectory = leaseDirectory;
 /** Path of the script that flushes the data volume to disk, and then records that the state transfer is complete. */
@@ -46,11 +48,12 @@ export const stateTransferFlushedCondition = (transferFile: string, root: string
   `[ "$(${printTransferIdScript(transferFile)})" = "$(cat "${root}/${stampFile}" 2>/dev/null)" ]`;
 
 /**
- * Shell command that overrides two checks of the start guard script until the next boot. The member may then start even
- * if no run has verified it yet, or if its last state transfer is incomplete.
+ * Shell command that disables two checks of the start guard until the next boot. The checks normally block:
+ * - a member that no run has verified yet;
+ * - a member whose last state transfer is incomplete.
  *
- * Such a member must not start by itself. It would request a state transfer, and the donor might be the member that
- * clients write to.
+ * Only a run may start such a member. If it started unattended, it would request a state transfer, possibly from the
+ * member that clients write to.
  */
 export const allowUnverifiedStartScript = sh`mkdir -p /run/datastores; touch /run/datastores/let-start`;
 
@@ -63,17 +66,15 @@ export interface StartGuardOptions {
   /** A file that exists once the server is configured. */
   configured: string;
   /**
-   * The data directory, relative to the volume's root. A member that has had data does not start while this directory
-   * is missing or empty.
+   * The data directory, relative to the volume's root. If the volume once held data, the start guard blocks a start
+   * while this directory is missing or empty.
    */
   data: string;
   /** A command that runs as root before each start. */
   first: string;
-  /**
-   * Extra lines for the unit's `[Service]` section. `before` goes above the generated `Exec…` lines, and `service` goes
-   * below them.
-   */
+  /** Extra lines for the unit's `[Service]` section, placed above the generated `Exec…` lines. */
   before?: string[];
+  /** Extra lines for the unit's `[Service]` section, placed below the generated `Exec…` lines. */
   service?: string[];
   /**
    * Set for databases whose members get their data by state transfer.
@@ -123,8 +124,8 @@ fi
 }
 
 /**
- * Returns the shell line that blocks a start after an incomplete state transfer. The start is allowed if it would
- * request a new transfer.
+ * Returns the shell line that stops the server from starting with the data of an incomplete state transfer. If the
+ * server would request a new transfer anyway, it may start, because that transfer replaces the data.
  */
 function incompleteTransferCheck({ file, requestsNewTransfer }: NonNullable<StartGuardOptions["transfers"]>): string {
   const isComplete = stateTransferFlushedCondition(`${mountPoint}/${file}`, mountPoint);
@@ -134,8 +135,9 @@ function incompleteTransferCheck({ file, requestsNewTransfer }: NonNullable<Star
 /**
  * Returns the script that makes the service user the owner of the data, and records the database version on the volume.
  *
- * The owner may need to change because the user's UID can differ between images. The top directory is changed last, so
- * that an interrupted `chown` is noticed and repeated.
+ * The owner may need to change because the user's UID can differ between images. The script decides this from the owner
+ * of the top-level directory. It therefore changes that directory last, so that the next start repeats an interrupted
+ * `chown`.
  */
 function claimDataScript({ server, user, data }: StartGuardOptions): string {
   const path = `${mountPoint}/${data.split("/")[0]!}`;

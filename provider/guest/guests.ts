@@ -34,8 +34,8 @@ export class GuestConnections {
   keysAfterRebuild?: RebuiltServerHostKeyLookup;
 
   /**
-   * `pins` holds the host key fingerprints that earlier runs stored. Members are keyed by server ID, and the bastion by
-   * `host:port`. A replaced server has a new ID, so it has no stored fingerprint.
+   * `pins` holds the host key fingerprints that earlier runs stored. It maps each member's server ID, and the bastion's
+   * `host:port`, to a fingerprint. A replaced server has a new ID, so it has no stored fingerprint.
    */
   constructor(
     private readonly members: Member[],
@@ -81,11 +81,10 @@ export class GuestConnections {
   }
 
   /**
-   * Closes all established connections, and starts to reconnect to the same members. Returns the names of those
-   * members.
-   *
-   * Each member must present the same host key as before. `seconds` is the connection timeout. `run` is the lease ID
-   * that commands on the new connections use.
+   * Closes all established connections, starts to open them again, and returns the names of their members. Each member
+   * must present the same host key as before.
+   * - `seconds` is the connection timeout.
+   * - `run` is the lease ID for the commands on the new connections.
    */
   reconnect(seconds: number, run = this.session.run): string[] {
     this.session = { ...this.session, run };
@@ -128,7 +127,10 @@ export class GuestConnections {
     return connection.guest;
   }
 
-  /** Checks whether the bastion login used a previous private key. Returns false if there is no bastion. */
+  /**
+   * Checks whether the bastion accepted only an older private key, from before a key rotation. Returns false if there
+   * is no bastion.
+   */
   async bastionUsedPreviousKey(): Promise<boolean> {
     return (await this.dialBastion())?.byFormer ?? false;
   }
@@ -225,7 +227,10 @@ export class GuestConnections {
     return this.bastion;
   }
 
-  /** Returns the host key fingerprints to accept. `givenKeys` take precedence over the stored fingerprint. */
+  /**
+   * Returns the host key fingerprints to accept. `givenKeys` are public host keys from the user's arguments or the
+   * server's console. Without them, the fingerprint stored under `pinKey` is used.
+   */
   private acceptedFingerprints(givenKeys: string | undefined, argument: string, pinKey: string): string[] | undefined {
     if (givenKeys !== undefined) return hostKeyFingerprintsOf(givenKeys, argument);
     const pinned = this.pins[pinKey];

@@ -9,14 +9,17 @@ export const leaseDirectory = "/run/datastores";
 /** Time without renewal after which a lease expires. It is measured by the guest's uptime, because clocks can jump. */
 const leaseTtlSeconds = 30;
 const leaseLostExitCode = 75;
-/** Time to wait for a command to finish after its SSH connection dropped. It slightly exceeds the command timeout. */
+/**
+ * Time to wait for a command to finish after its SSH connection dropped. It slightly exceeds `runTimeoutSeconds` in
+ * commands.ts, after which the guest kills the command.
+ */
 const commandWaitSeconds = 930;
 
 /**
  * Returns shell lines that abort a command unless this run holds the guest's lease (a lock with a timeout).
  *
- * A command can keep running after its run has died. Each command therefore also holds a shared lock on the file
- * `busy`. Another run can take over the lease only when that file is unlocked.
+ * The lines also take a shared lock on the file `busy`, which lasts until the command exits. No other run can take over
+ * the lease while that file is locked. This matters because a command keeps running if `pulumi up` is killed.
  */
 export const requireLeaseScript = (run: string): string =>
   sh`mkdir -p ${leaseDirectory}; exec 8>${leaseDirectory}/busy; flock -s 8
@@ -55,13 +58,13 @@ mv ${leaseDirectory}/lease.new ${leaseDirectory}/lease`;
 const printBusy = sh`exec 8>${leaseDirectory}/busy; flock -x -n 8 || echo busy`;
 
 /**
- * Returns a script that gives this run's lease the new ID `id` after a reconnection, even if the lease has expired. The
- * script prints:
- * - nothing on success, or `busy` if an earlier command is still running;
- * - `rebooted`, `removed` or `held …` if the run has lost the lease.
- *
- * All lease IDs of one run have the form `NAME` or `NAME.NUMBER`. A missing `lock` file proves a reboot, because
- * nothing else removes that file.
+ * Returns a script that resumes this run's lease after a reconnection, even if the lease has expired. The script
+ * changes the lease ID to `id`, which has the form `RUN.NUMBER`. It prints one of:
+ * - nothing: the lease was resumed.
+ * - `busy`: the lease was resumed, but an earlier command is still running.
+ * - `rebooted`: a reboot erased the lease. Only a reboot removes the `lock` file, so its absence proves one.
+ * - `removed`: the lease file was deleted.
+ * - `held …`: another run holds the lease.
  */
 const transferLeaseScript = (run: string, id: string, title: string) =>
   sh`
@@ -94,8 +97,10 @@ export interface HeldLeases {
   /** Replaces a guest's SSH connection with the one that `connect` returns, and renews the lease over the new one. */
   switchConnection(guest: Guest, connect: () => Promise<Guest>): Promise<void>;
   /**
-   * Stops renewing the leases before the connections are replaced. Returns the lease ID for the new connections. Once a
-   * guest has that ID, it rejects any command that is still in flight on an old connection.
+   * Stops renewing the leases, and returns a new lease ID. Call this before replacing the connections.
+   *
+   * `resume` writes the new ID to a guest. That guest then rejects any command that arrives late on an old connection,
+   * because the command carries the old ID.
    */
   suspend(): string;
   /** Resumes a guest's lease over a new connection. Throws if the run has lost that lease. */
@@ -122,7 +127,7 @@ export async function acquireLeases(guests: Guest[], run: string, description: s
 class Leases implements HeldLeases {
   /** The guests whose leases are being renewed, by name. */
   private readonly taken = new Map<string, Guest>();
-  /** The members that this run has rebooted, until it has acquired their leases again. */
+  /** The members that this run has rebooted, and whose leases it has not yet acquired again. */
   private readonly rebooted = new Set<string>();
   /** The members on which a command from a dropped connection may still be running. */
   private readonly busy = new Set<string>();

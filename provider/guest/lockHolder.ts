@@ -3,8 +3,9 @@ import { stripLeaseCheckFromScript, leaseDirectory } from "./lease";
 import { sh } from "./shell";
 
 /**
- * What currently locks a guest: the lease (a lock with a timeout) of one `pulumi up`, and any commands that are still
- * running. Another run can take the lease only after the lease has expired and the commands have exited.
+ * The state of a guest's locks. A guest is locked by the lease (a lock with a timeout) of one `pulumi up`, and by any
+ * mutating commands that are still running. Another run can take the lease only after the lease has expired and the
+ * commands have exited.
  */
 export interface LockHolder {
   /** The lease, if any. `seconds` is the time until it expires, and is zero or negative if it has already expired. */
@@ -29,10 +30,10 @@ const graceSeconds = 10;
 const enterLeaseDirectoryScript = sh`cd ${leaseDirectory} 2>/dev/null || exit 0`;
 
 /**
- * Script that prints a guest's lease, and every process that holds or waits for the lock file.
+ * Script that prints a guest's lease, and every process that has the lock file `busy` open.
  *
- * Files are compared by inode, because another process may see a different file at the same path. `find -samefile` is
- * not used, because it would open the lock file and list itself.
+ * Open files are compared by inode instead of by path, because the same path may name a different file in another mount
+ * namespace. `find -samefile` is not used, because it would open the lock file and list itself.
  */
 const listHoldersScript = `${enterLeaseDirectoryScript}
 holders() { for fd in /proc/[0-9]*/fd/*; do [ ! "$fd" -ef busy ] || { pid=\${fd#/proc/}; echo "\${pid%%/*}"; }; done | sort -un; }
@@ -51,8 +52,8 @@ const lockLeaseScript = sh`mkdir -p ${leaseDirectory}; exec 9>${leaseDirectory}/
 /**
  * Script that removes a guest's lease and kills the commands that lock the guest.
  *
- * No run can take the lease while the script runs, so no command of a new run is killed. The run that loses the lease
- * cannot renew it, because the guest rejects that run's next command.
+ * No run can take the lease while the script runs, so no command of a new run is killed. If the previous holder is
+ * still alive, the guest rejects all of its further mutating commands, including lease renewals.
  */
 const forceUnlockScript = `${lockLeaseScript}
 ${listHoldersScript}

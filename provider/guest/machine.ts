@@ -26,13 +26,15 @@ export interface MachineRequirements {
   rivals: string[];
   ports: Record<"clients" | "members", number[]>;
   /**
-   * The minimum memory that the server needs. `room` is its peak need. The preflight check reports a host that has less
-   * than either amount.
+   * The minimum memory that the server needs, and optionally (in `room`) the memory that it needs at peak load. The
+   * preflight check reports a host that has less than either amount.
    */
   memory: MemoryRequirement & { room?: MemoryRequirement };
   /**
-   * Open file limits. `wanted` is the limit that the server needs, and `by` names the setting that requires it.
-   * `packaged` is the limit in the package's own systemd unit.
+   * Open file limits:
+   * - `wanted` is the limit that the server needs.
+   * - `by` names the setting that requires this limit.
+   * - `packaged` is the limit in the systemd unit that the Debian package ships.
    */
   files: { wanted: number; by: string; packaged: number };
   /** The MiB of free space that installing the packages needs on the root file system. */
@@ -47,7 +49,10 @@ export interface MachineFacts {
   begun: boolean;
   /** Whether the machine is a container, which shares its host's clock, swap and kernel. */
   container: boolean;
-  /** Lower and upper bound, in milliseconds, of how far the machine's clock is ahead of the local clock. */
+  /**
+   * How far this machine's clock is ahead of the clock of the machine that runs Pulumi, in milliseconds. Network
+   * latency makes the exact value unknown, so this is a lower and an upper bound.
+   */
   ahead?: [number, number];
   uptime?: number;
   synchronised?: boolean;
@@ -256,9 +261,9 @@ const parseMachineFacts = (output: ProbeOutput, sentAt: number, receivedAt: numb
 });
 
 /**
- * Returns the lower and upper bound of how far the machine's clock is ahead of the local clock. `began` and `ended` are
- * the machine's times at the start and end of the probe. Both moments lie between the local times `sentAt` and
- * `receivedAt`.
+ * Returns a lower and an upper bound for how far the guest's clock is ahead of the local clock.
+ * - `began` and `ended` are read from the guest's clock, at the start and end of the probe script.
+ * - `sentAt` and `receivedAt` are read from the local clock, before and after the script ran.
  */
 function clockOffsetBounds({ began, ended }: ProbeOutput, sentAt: number, receivedAt: number): MachineFacts["ahead"] {
   if (!began || !ended) return undefined;
@@ -303,7 +308,7 @@ function parsePortResults(output: ProbeOutput): MachineFacts["calls"] {
   return calls;
 }
 
-/** Parses the existing software that may prevent the database server from running. */
+/** Parses the facts about processes, packages and security policies that could conflict with the database server. */
 const parseConflicts = (output: ProbeOutput) => ({
   process: parseString(output.process),
   rivals: (output.rivals ?? "").split(",").filter(Boolean),

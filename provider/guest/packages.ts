@@ -74,15 +74,16 @@ export const listUnheldPackagesScript = (prefixes: string[]): string =>
 
 /**
  * Runs `apt-mark hold` on the packages whose names start with one of `prefixes`. Neither automatic upgrades nor a
- * manual `apt upgrade` will then upgrade them. This does not restart the server.
+ * manual `apt upgrade` will then upgrade them. It is safe to call while the database is running.
  */
 export const holdPackages = (guest: Guest, prefixes: string[]): Promise<string> =>
   guest.run(`names=$(${listUnheldPackagesScript(prefixes)}); [ -z "$names" ] || apt-mark hold $names >/dev/null`);
 
 /**
- * Excludes the packages with one of these name prefixes from unattended-upgrades. Each machine has its own timer, so
- * several members could otherwise upgrade at once. unattended-upgrades treats each prefix as a Python regular
- * expression that is anchored at the start of the name.
+ * Excludes the packages whose names start with one of `prefixes` from unattended-upgrades. An upgrade restarts the
+ * database, and members do not coordinate their automatic upgrades, so several could restart at once.
+ *
+ * unattended-upgrades treats each prefix as a Python regular expression that is anchored at the start of the name.
  */
 export function excludeFromUnattendedUpgrades(guest: Guest, prefixes: string[]): Promise<boolean> {
   const patterns = prefixes.map((prefix) => `"${prefix}"; `).join("");

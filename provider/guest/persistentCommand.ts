@@ -4,8 +4,8 @@ import type { ClientChannel } from "ssh2";
 import { errorMessage } from "../errors";
 
 /**
- * The exit code and output of a remote command. `code` is null if the connection was lost. For a long-running command
- * that answers requests, each reply has `code` 0.
+ * The exit code and output of a remote command. `code` is null if the connection was lost. A `PersistentCommand`
+ * replies without exiting, and reports `code` 0 for each reply.
  */
 export interface CommandResult {
   code: number | null;

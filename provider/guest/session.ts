@@ -7,7 +7,10 @@ export interface SshSessionSettings {
   /** Connection timeout. The default is long enough for a server to boot. */
   seconds?: number;
   access: SshAccess;
-  /** Previous private keys, tried if a guest rejects the current key. A key rotation may have been interrupted. */
+  /**
+   * Previous private keys, tried if a guest rejects the current key. After an interrupted key rotation, some guests
+   * still accept only a previous key.
+   */
   former?: string[];
   /** Strings that must be redacted from every message. */
   secrets: string[];

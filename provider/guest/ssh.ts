@@ -26,7 +26,7 @@ const hostKeyAlgorithms: ServerHostKeyAlgorithm[] = [
   "rsa-sha2-512",
   "rsa-sha2-256",
 ];
-/** Filters out the host key algorithms that belong to the type of `key`, and returns the rest. */
+/** Returns `algorithms` without those for the type of `key`. For an RSA key, it drops both RSA algorithms. */
 const algorithmsForOtherKeyTypes = (key: Buffer, algorithms: ServerHostKeyAlgorithm[]): ServerHostKeyAlgorithm[] => {
   // In the SSH wire format, a key starts with the length of its type name, followed by that name.
   const type = key.toString("latin1", 4, 4 + key.readUInt32BE(0));
@@ -164,7 +164,8 @@ async function connectWithRetry(target: SshTarget, session: SshSessionSettings, 
   /** Index of the private key to try next. */
   let keyIndex = 0;
   /**
-   * The host key algorithms still to try. A host has one key per type, and may offer another key before the pinned one.
+   * The host key algorithms still to try. A host may have keys of several types. If it presents a key that is not
+   * pinned, the next attempt asks for another type.
    */
   let algorithms = hostKeyAlgorithms;
   const unknownKeys: string[] = [];

@@ -9,9 +9,11 @@ import { mountPoint } from "./volume";
 const progressStepMib = 64;
 
 /**
- * Returns the MiB read from and written to the data volume since boot, as a sign that the database is making progress.
- * The number grows during a state transfer, a data load or a log replay. The result is empty if the kernel reports no
- * I/O statistics.
+ * Returns the MiB read from and written to the data volume since boot, or an empty object if the kernel reports no I/O
+ * statistics.
+ *
+ * Callers watch this number to tell a slow operation from a stuck one. It grows during a state transfer, a data load or
+ * a log replay.
  */
 export async function measureVolumeIo(guest: Guest): Promise<ProgressCounters> {
   const stat = await guest.probe(sh`cat "/sys/dev/block/$(mountpoint -d ${mountPoint})/stat" 2>/dev/null || true`);

@@ -2,9 +2,10 @@ import { errorMessage } from "../errors";
 import type { Guest } from "./guest";
 
 /**
- * Waits for an attempt to apply settings without a restart, on a server that was unresponsive earlier. Logs the
- * outcome, and returns whether the settings were applied. If they were not, the caller restarts the server to apply
- * them.
+ * Logs the outcome of `attempt`, and returns whether it succeeded. An error counts as a failure.
+ *
+ * `attempt` applies new settings, without a restart, to a database server that was unresponsive earlier. If it fails,
+ * the caller restarts the server to apply them.
  */
 export const didReconfigureWithoutRestart = (guest: Guest, attempt: Promise<boolean>): Promise<boolean> =>
   attempt.then(

@@ -8,16 +8,14 @@ import { parseKeyValues, sh } from "./shell";
 
 /** The mount point of a member's data volume. It contains the volume's metadata files and the data directory. */
 export const mountPoint = "/var/lib/datastore";
-/** The name of the marker: the JSON file at a volume's root that records which member owns the volume. */
+/** The name of the marker file: the JSON file at a volume's root that records the volume's owner and state. */
 export const volumeMarkerFileName = ".datastore.json";
 /** The file at a volume's root that records which major version of the database last opened the data. */
 export const dataVersionFileName = ".written-by";
 const mountUnit = "var-lib-datastore.mount";
-/**
- * Shell condition that is true if the volume's metadata file says that the volume has held the cluster's data before.
- */
+/** Shell condition that is true if the volume's marker file says that the volume has held the cluster's data. */
 export const volumeHasHadDataCondition = `grep -Eq '"hasHadData"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${volumeMarkerFileName}`;
-/** Shell condition that is true if the volume's metadata file says that the cluster was stopped on purpose. */
+/** Shell condition that is true if the volume's marker file says that the cluster was stopped on purpose. */
 export const memberMarkedStoppedCondition = `grep -Eq '"held"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${volumeMarkerFileName}`;
 
 /**
@@ -34,7 +32,7 @@ function fileSystemUuid(owner: ClusterIdentity, member: Member): string {
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-5${hex.slice(13, 16)}-8${hex.slice(17, 20)}-${hex.slice(20, 32)}`;
 }
 
-/** The member's state, as recorded in the marker: a JSON metadata file at the root of its data volume. */
+/** The member's state, as recorded in the marker file (.datastore.json) at the root of its data volume. */
 export interface VolumeMarker {
   /**
    * Whether the volume has ever held the member's complete data. If so, the database refuses to start with an empty
@@ -44,8 +42,8 @@ export interface VolumeMarker {
   /** Whether a run removed the member from the cluster. If so, the member does not start until it rejoins. */
   left: boolean;
   /**
-   * Set after a user forced the cluster to recover from this member's data. Maps the name of each member whose data was
-   * discarded to a fingerprint of that data.
+   * Set after a user forced the cluster to recover from this member's data, and to discard the data of other members.
+   * Maps the name of each of those members to a fingerprint of its discarded data.
    */
   chosenOver?: Record<string, string>;
   /** Set if a run stopped the cluster. The member then stays down across reboots until another run starts it. */
@@ -157,8 +155,8 @@ function describeForeignContent({ disk, PTTYPE: partitions, TYPE: type }: Device
 }
 
 /**
- * Checks a file system that has no marker file to name its owner. Returns undefined if this package formatted it and it
- * is still empty. Otherwise returns the reason why it must not be used.
+ * Checks whether a file system that has no marker file is safe to use. Returns undefined if this package formatted it
+ * and it is still empty. Otherwise returns the reason why it must not be used.
  */
 function checkUnmarkedFileSystem(
   { UUID: uuid, files }: DeviceFacts,
@@ -171,7 +169,7 @@ function checkUnmarkedFileSystem(
   return `we formatted it, but its marker is gone: with ${content} in ${volumeMarkerFileName} at its root it is taken as it is`;
 }
 
-/** Parses a volume's metadata file. Returns a problem description if the file is invalid or names another member. */
+/** Parses a volume's marker file. Returns a problem description if the file is invalid or names another member. */
 function parseMarker(text: string, owner: ClusterIdentity, member: Member): VolumeMarker | string {
   const invalid = (why: string) => `its marker, ${volumeMarkerFileName} at its root, ${why}`;
   let parsed: Record<string, unknown>;
@@ -197,10 +195,15 @@ const isRecord = (value: unknown): value is Record<string, string> => typeof val
  * The minimum fraction of a volume that its file system must fill. An encrypted volume loses some MiB to its header.
  */
 export const minUsableVolumeFraction = 0.95;
-/** The bytes that XFS may leave unused at the end of a device, where no further allocation group fits. */
+/** The bytes that XFS may leave unused at the end of a device, because they are too few for an allocation group. */
 const maxUnusedBytes = 2 ** 20;
 
-/** Checks whether a member's own volume is mounted, and its file system fills the device and has the requested size. */
+/**
+ * Checks that all of these are true:
+ * - The volume belongs to the member and is mounted.
+ * - The file system fills the device.
+ * - The file system has the requested size.
+ */
 export function isVolumeReady({ disk, mounted, bytes }: VolumeStatus, desiredGiB = 0): boolean {
   if (!mounted || disk !== "ours") return false;
   if (bytes === undefined) return true;
@@ -297,7 +300,7 @@ async function growFileSystem(guest: Guest, member: Member, desiredGiB: number):
   await guest.run(sh`xfs_growfs ${mountPoint} >/dev/null`);
 }
 
-/** Writes the metadata file that records a volume's owner and state. Returns false if it was already up to date. */
+/** Writes the marker file, which records a volume's owner and state. Returns false if it was already up to date. */
 export function writeVolumeMarker(
   guest: Guest,
   owner: ClusterIdentity,

@@ -22,8 +22,8 @@ export async function measureDiskUsage(
 }
 
 /**
- * Renames the data directory of a member that was removed from the cluster, and deletes `stateFiles`. The member can
- * then join again as a new member.
+ * Renames the data directory of a member that was removed from the cluster, so that the member can join again as a new
+ * member. Also deletes `stateFiles`, the files outside that directory that describe the old data.
  */
 export async function moveOldDataAside(
   cluster: RunContext,

@@ -30,7 +30,10 @@ export interface UnknownSetting {
 export interface SettingNameRules {
   /** Normalizes a name in the same way as the server. */
   plain(setting: string): string;
-  /** Returns a predicate that checks whether the server accepts `setting` as a spelling of the given name. */
+  /**
+   * Takes a setting as the user spelled it. Returns a predicate that is true for each known setting name that the
+   * server would match to this spelling.
+   */
   isMeantBy(setting: string): (name: string) => boolean;
 }
 
@@ -78,9 +81,11 @@ export function findUnrecognizedSettings(
 }
 
 /**
- * Checks whether the setting name `given` is a misspelling of `name`. It is if each word has at most one typo, or if
- * only dashes and underscores differ. No two known settings are this similar, so a match is unlikely to be a real
- * setting from a later release.
+ * Checks whether the setting name `given` is a misspelling of `name`. This is true in two cases:
+ * - The names differ only in dashes and underscores.
+ * - Each word of the name has at most one typo.
+ *
+ * No two known settings are this similar, so `given` is unlikely to be a real setting from a later release.
  */
 export function isMisspellingOf(given: string, name: string): boolean {
   const [givenWords, nameWords] = [given, name].map((each) => each.split(/[-_]/)) as [string[], string[]];

@@ -1,9 +1,9 @@
 import { noServerChanges, type DesiredClusterState } from "../planning/spec";
 import { memberNamesWhere, type UnobservedMemberStatus, type MemberStatus, type Statuses } from "./status";
 
-/** The members of a cluster, grouped by whether they stay or leave. */
+/** The members of a cluster, grouped by whether they stay or are being removed. */
 export interface Membership<Status> {
-  /** The desired members, in the order of the arguments. */
+  /** The members that stay in the cluster, in the order of the desired member list. */
   staying: Statuses<Status>;
   /** The members that are being removed, in order of removal: the highest-numbered member comes first. */
   leaving: Statuses<Status>;
@@ -18,8 +18,10 @@ export interface Membership<Status> {
 const notObserved: UnobservedMemberStatus = { is: "unreachable", why: "not observed" };
 
 /**
- * Groups the members by whether they stay or are being removed. If a member is down and its server will be rebuilt, the
- * result holds its predicted status after the rebuild.
+ * Groups the members by whether they stay or are being removed.
+ *
+ * Each member keeps its observed status, with one exception. A member that is down and needs a rebuild gets the status
+ * that it will have after the rebuild, because the plan rebuilds it first.
  */
 export function groupMembersForPlanning<Status extends MemberStatus>(
   { members, forget = [], pending = noServerChanges }: DesiredClusterState,

@@ -23,7 +23,10 @@ export interface StatusPredictionModel<Status> {
    * because every refresh would report them as changed.
    */
   volatileFields(status: Status, all: Statuses<Status>): string[];
-  /** Adjusts the predicted statuses so that they agree with each other, for example by choosing primaries. */
+  /**
+   * Makes the statuses that were predicted for single members consistent across the cluster. For example, it chooses
+   * the primaries, or gives all members the same cluster size.
+   */
   settle(assumed: Statuses<Status>, stored: Record<string, Status | undefined>): Record<string, Status>;
   /** Predicts the statuses of the `others` after the `lost` members lose their volumes. By default nothing changes. */
   afterLoss?(others: Record<string, Status>, lost: Record<string, Status>): Record<string, Status>;
@@ -95,7 +98,10 @@ export const pickFieldsSurvivingRestart = <Status extends CommonHostStatus, Key 
   extra: readonly Key[],
 ): Pick<Status, Key | (typeof persistentFields)[number]> => pickFields(status, [...persistentFields, ...extra]);
 
-/** A member status whose `data` field is a boolean. Every database type except Galera uses this form. */
+/**
+ * A member status that says only whether a stopped member has data (`data`), without describing the data. Every
+ * database type except Galera uses this form.
+ */
 type SimpleStatus<Held> =
   | UnobservedMemberStatus
   | (CommonHostStatus & { held?: Held } & ({ is: "down"; data: boolean } | { is: "starting" | "silent" | "up" }));

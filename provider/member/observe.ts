@@ -25,10 +25,11 @@ export interface ObservedVolume {
 }
 
 /**
- * Inspects a member's volume, and runs the shell commands in `below` to inspect the data on it. `server` describes the
- * running database server for error messages; omit it if the server is down.
+ * Inspects a member's volume and the data on it.
+ * - `below` is a shell script that inspects the data. In it, `$root` is the volume's root directory.
+ * - `server` is a phrase for error messages, such as "MongoDB is active". Omit it if the database is down.
  *
- * Throws if the server is running but the volume is not recognized as this member's, because no plan is safe then.
+ * Throws if the database is running but the volume is not recognized as this member's, because no plan is safe then.
  */
 export async function observeMemberVolume(
   guest: Guest,
@@ -68,7 +69,7 @@ export const printUnheldPackageScript = (families: string[]): string =>
 /**
  * Returns shell commands that print a member's certificate state as `key=value` lines:
  * - `bundle`: the CA bundle on disk, in base64.
- * - `record`: the checksum of the bundle that the server has loaded, from the `title` comment in `optionsFile`.
+ * - `record`: the checksum of the bundle that the server has loaded, from the line `# <title> …` in `optionsFile`.
  * - `keyless`: set if the member's own key or certificate is missing. The member then counts as not configured.
  */
 export const printCertificatesScript = (folder: string, optionsFile: string, title: string): string =>
@@ -79,7 +80,7 @@ export const printCertificatesScript = (folder: string, optionsFile: string, tit
 type ScriptOutput = Record<string, string | undefined>;
 
 /**
- * Parses the output of `printInstallStatusScript` and `printUnheldPackageScript` into a member's package status.
+ * Parses the output of `printInstallStatusScript` and `printPackageNotOnHoldScript` into a member's package status.
  * `missing` lists the packages that are not fully installed.
  */
 export const parsePackageStatus = (
@@ -93,7 +94,7 @@ export const parsePackageStatus = (
   ...(unheldPackage !== "" && { unheld: true as const }),
 });
 
-/** Parses the output of `printCertificatesScript` into a member's certificate status. */
+/** Parses the output of `printCertificateStatusScript` into a member's certificate status. */
 export const parseCertificateStatus = (
   { bundle = "", record, dropped }: ScriptOutput,
   { spec, authority }: RunContext,

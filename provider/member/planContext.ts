@@ -17,7 +17,7 @@ export interface PlanContext<Status> extends Membership<Status> {
   observed: Record<string, Status>;
   /** The pending major version upgrades, by member. */
   upgrades: Record<string, MajorUpgrade>;
-  /** The pending resizes and rebuilds. If a rebuild also upgrades the major version, its description says so. */
+  /** The pending resizes and rebuilds. The note of each rebuild mentions any major version upgrade that it causes. */
   pending: PendingServerChanges;
 }
 
@@ -41,8 +41,10 @@ const reachableMembers = (members: string[], observed: Record<string, MemberStat
   });
 
 /**
- * Checks whether a member's server will be rebuilt later in the plan, instead of at its start. Package installation on
- * that member must wait until after the rebuild.
+ * Checks whether a member's server will be rebuilt late in the plan, during the rolling restart. Its packages must not
+ * be installed before then, because the rebuild erases them.
+ *
+ * Returns false for a member that is down, because the plan rebuilds such members first.
  */
 export const isAwaitingRebuild = (
   { pending, idle: down }: Pick<PlanContext<unknown>, "pending" | "idle">,
@@ -95,7 +97,7 @@ export function planHostPreparation<Status extends MemberStatus>(
 }
 
 /**
- * Returns, for each member in `on`, the list of steps that restarts it.
+ * Returns one list of restart steps for each of the given members.
  * - Normally the list is a single restart step.
  * - A pending resize replaces the restart, because it reboots the server.
  * - A pending rebuild erases the root disk, so the host is set up again and `rejoinSteps` bring the member back.

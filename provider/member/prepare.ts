@@ -21,8 +21,8 @@ export interface PackageInstallation extends ServerPackages {
  * Installs the database packages in the cluster's major version, and puts them on hold so that apt does not upgrade
  * them. If that version is unavailable, the error lists the available versions.
  *
- * If the database is stopped, this also applies an upgrade requested with `upgradeTrigger`, because packages that came
- * with the image may be old.
+ * The image may already contain old packages, and the installation does not upgrade them. So if `upgradeTrigger`
+ * requests an upgrade and the database is stopped, this function also performs that upgrade.
  */
 export async function installDatabasePackages(
   cluster: RunContext,

@@ -16,21 +16,24 @@ export function firstRefusal<Input>(rules: SafetyRule<Input>[], input: Input): R
 }
 
 /**
- * Checks whether an unresponsive member is about to get new settings or a larger volume. A bad setting or a full volume
- * may be the reason why the member does not respond, so such a change must be allowed. New settings also restart the
- * member.
+ * Checks whether the plan may repair an unresponsive member, by giving it new settings or a larger volume.
+ *
+ * A bad setting or a full volume may be the reason why the member does not respond. Refusing the run would then block
+ * the repair. Applying new settings also restarts the member.
  */
 const hasPendingFix = (status: MemberStatus): boolean =>
   status.is === "silent" && status.installed && !(status.mounted && status.configured);
 
 /**
- * Refuses any change while a member is unreachable or unresponsive. Such a member may still be running, and starting a
- * second cluster beside it would lose writes.
+ * Refuses any change while a member is unreachable or unresponsive. Such a member may still be serving clients. If the
+ * run started the other members as a second cluster, writes would be lost.
  *
- * There is no override. A member counts as permanently lost only if its server was deleted, or if it is being removed
- * and is listed in the `forget` argument.
+ * The user cannot override this rule. A member counts as permanently lost in only two cases:
+ * - Its server was deleted.
+ * - It is being removed, and is listed in the `forget` argument.
  *
- * `planRestoresAccess` exempts an unresponsive member if the plan itself will make that member respond again.
+ * `planRestoresAccess` returns true for an unresponsive member that the plan itself will repair. Such a member does not
+ * block the run.
  */
 export function checkAllMemberStatesKnown<Status extends MemberStatus>(
   { staying, counted }: Pick<Membership<Status>, "staying" | "counted">,

@@ -27,8 +27,10 @@ export interface CommonHostStatus extends CertificateStatus, MemberVersions {
 export type UnobservedMemberStatus = { is: "unreachable"; why: string } | { is: "foreign"; why: string };
 
 /**
- * The part of a member's status that all database types share. `silent` means that the database process is running but
- * does not respond, so only facts about the host are known.
+ * The part of a member's status that all database types share.
+ *
+ * `is: "silent"` means that the database process is running but does not respond. Only facts about the host are known
+ * for such a member.
  */
 export type MemberStatus =
   | UnobservedMemberStatus
@@ -41,8 +43,7 @@ export type MemberStatus =
  * A member's status, extended with the fields of one database type.
  * - `Host` holds the fields that every reachable member has.
  * - `View` holds the fields that a running database reports about itself.
- *
- * A member that is down also reports whether it has data.
+ * - The field `data` says whether a stopped member has data on its volume.
  */
 export type DatastoreStatus<Host extends CommonHostStatus, View> =
   | UnobservedMemberStatus
@@ -51,6 +52,7 @@ export type DatastoreStatus<Host extends CommonHostStatus, View> =
   | ({ is: "silent"; why: string } & Host)
   | ({ is: "up" } & View & Host);
 
+/** A list of members, as pairs of name and status. */
 export type Statuses<Status> = [name: string, status: Status][];
 
 export const namesFromStatuses = (statuses: Statuses<unknown>): string[] => statuses.map(([name]) => name);
@@ -68,8 +70,8 @@ export const memberNamesWhere = <Status>(
 ): string[] => namesFromStatuses(statusesWhere(statuses, predicate));
 
 /**
- * Summarises members for a message. Members with the same description are listed together: "db-1, db-2 are down; db-3
- * is starting". `describe` returns a phrase that can follow both "is" and "are".
+ * Summarizes members for a message, such as "db-1, db-2 are down; db-3 is starting". `describe` returns the text after
+ * "is" or "are". Members with the same text are listed together.
  */
 export function summarizeMembers<Status>(statuses: Statuses<Status>, describe: (status: Status) => string): string {
   const namesByDescription = new Map<string, string[]>();

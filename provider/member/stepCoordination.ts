@@ -10,8 +10,9 @@ const lastOperationByStep = new WeakMap<Step, Promise<unknown>>();
 /**
  * Computes a value once per plan step and key, and shares it among the members that the step runs on.
  *
- * Use it for queries to the whole cluster. If each member ran them itself, their number would grow quadratically, and
- * later members could find earlier ones already stopped.
+ * Use it for a query that contacts every member. Repeating such a query for each member causes two problems:
+ * - The number of requests grows with the square of the cluster size.
+ * - A repeated query may see members that the same step has already stopped.
  */
 export function memoizePerStep<Result>(step: Step, key: string, compute: () => Promise<Result>): Promise<Result> {
   const results = resultsByStep.get(step) ?? new Map<string, Promise<unknown>>();

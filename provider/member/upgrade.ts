@@ -16,11 +16,11 @@ import { refuseIfWrongMajorVersion, type ServerPackage } from "./versions";
 
 /**
  * The file that holds the hash of the `upgradeTrigger` value last applied to a member. The file is on the root disk, so
- * it is lost together with the packages.
+ * a rebuild that erases the upgraded packages also erases this record.
  */
 const upgradeMarkerFile = "/usr/local/lib/datastores/upgraded";
 
-/** The packages of a database that are upgraded together, and the unit that runs its server. */
+/** The packages of a database that are upgraded together, and the systemd unit that runs its server. */
 export interface ServerPackages {
   server: ServerPackage;
   /** The prefixes of the package names. */

@@ -39,7 +39,8 @@ export const versionToInstall = async (
  * Throws if a member's installed major version differs from the cluster's version. The cluster's version is the
  * `version` option or, if that is not set, the version on the other members.
  *
- * Call this before every start, because the member may have been installed before any other member had a version.
+ * Call this before every start. The check during installation is not enough, because the other members may have had no
+ * packages to compare with at that time.
  */
 export async function refuseIfVersionDiffersFromCluster(
   cluster: RunContext,

@@ -10,7 +10,8 @@ export interface PreflightHost extends Member {
   /** The requested size of the data volume, in GiB. */
   volumeSize?: number;
   /**
-   * The highest severity that a preflight problem on this host may have. Set only if the host is new to the cluster.
+   * Set only if the host is new to the cluster. `error` means that a fatal problem on this host may stop the run.
+   * `warning` means that its problems are only printed.
    */
   newcomer?: Severity;
   sight: MachineFacts;

@@ -5,8 +5,8 @@ import { formatDuration } from "./duration";
 type OffsetBounds = [least: number, most: number];
 
 /**
- * When a new certificate becomes valid, in seconds relative to the local clock. Certificates are backdated by one day.
- * A member whose clock is more than a day behind therefore rejects them.
+ * The clock offset at which a member rejects a new certificate as not yet valid. Certificates are backdated by one day,
+ * so this happens if the member's clock is a day or more behind.
  */
 const certificateStartSeconds = -24 * 3600;
 
@@ -18,9 +18,11 @@ const maxMemberOffsetSeconds = 1;
 const fixClockAdvice = "run `sudo timedatectl set-ntp true`, or fix the installed time service";
 
 /**
- * Checks that a member's clock agrees with the local clock and with the other members' clocks. Otherwise the result of
- * `NOW()` would depend on which member a client uses. Network latency blurs the measurement, so the check assumes the
- * smallest possible offset.
+ * Checks that a member's clock agrees with the other members and with the machine that runs Pulumi. If the members'
+ * clocks differ, the result of `NOW()` depends on which member a client uses.
+ *
+ * Network latency means that the offset is known only as a range. To avoid false alarms, the check uses the value in
+ * that range that is closest to zero.
  */
 export const checkClockOffset: PreflightCheck = ({ sight: { ahead } }, _, reference) => {
   const localOffset = certainOffsetSeconds(ahead);

@@ -1,8 +1,8 @@
 import type { PreflightCheck } from "./check";
 
 /**
- * Checks that a host's name equals its member name. State transfers look up the host's own fully qualified name, and
- * /etc/hosts will list only the member names.
+ * Checks that a host's hostname equals its member name. A state transfer has to resolve the host's own name, and the
+ * provider adds only member names to /etc/hosts.
  */
 export const checkHostname: PreflightCheck = ({ name, sight: status }) => {
   if (status.hostname === undefined || status.hostname.split(".")[0] === name) return undefined;
@@ -14,8 +14,10 @@ export const checkHostname: PreflightCheck = ({ name, sight: status }) => {
 };
 
 /**
- * Checks that member names resolve to the members' addresses, or not at all. /etc/hosts will be correct on the members,
- * but a client that uses a wrong DNS record would reach another machine.
+ * Checks that no member name resolves to a wrong address. A name that does not resolve is fine.
+ *
+ * The members will get correct entries in /etc/hosts, but a client that uses a wrong DNS record would reach another
+ * machine.
  */
 export const checkNameResolution: PreflightCheck = ({ sight: status }, others) => {
   const misresolved = others.filter(({ name, address }) => {
@@ -95,8 +97,8 @@ export const checkPortsReachable: PreflightCheck = ({ name }, others) => {
 };
 
 /**
- * Checks that the database's ports are free on a new host. Ports held by systemd are ignored, because they belong to a
- * socket unit, which the installation handles.
+ * Checks that the database's ports are free on a new host. A port on which systemd itself listens is ignored. It
+ * belongs to a socket unit such as `mariadb.socket`, which the installation masks.
  */
 export const checkPortsFree: PreflightCheck = ({ sight: status, needs }) => {
   const portsInUse = Object.entries(status.listeners).filter(([, holder]) => !holder.startsWith("systemd "));

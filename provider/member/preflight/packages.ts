@@ -23,7 +23,10 @@ export const checkConflictingServers: PreflightCheck = ({ sight: status, needs }
 /** The longest time for which apt's daily job normally holds the apt locks. */
 const dailyAptJobSeconds = 120;
 
-/** Checks that no long-running process holds the apt locks. The installation waits at most ten minutes for them. */
+/**
+ * Checks that no long-running process holds the apt locks, because the package installation fails if it cannot get them
+ * within ten minutes.
+ */
 export const checkAptLock: PreflightCheck = ({ sight: { apter: holder } }) => {
   if (holder === undefined || holder.seconds <= dailyAptJobSeconds) return undefined;
   return {
@@ -35,11 +38,11 @@ export const checkAptLock: PreflightCheck = ({ sight: { apter: holder } }) => {
 };
 
 /**
- * Checks that unattended-upgrades neither upgrades the database nor reboots the host. Otherwise one member could
- * restart while another is still in a state transfer.
+ * Checks that unattended-upgrades neither upgrades the database nor reboots the host. Either action could restart one
+ * member while another is still in a state transfer.
  *
- * On a new host, only the reboot setting is checked. The installation excludes the database's packages from automatic
- * upgrades, but does not change that setting.
+ * On a new host, only automatic reboots are reported. Automatic upgrades are harmless on a new host, because the
+ * installation will exclude the database's packages from them.
  */
 export const checkUnattendedUpgrades: PreflightCheck = (machine) => {
   const { sight: status, needs } = machine;

@@ -29,8 +29,9 @@ export const checkTestedPlatform: PreflightCheck = ({ sight: { apt, release, tit
 };
 
 /**
- * Checks that all members run the same OS release, because the release determines the database version. A state
- * transfer copies files that an older version cannot read. See "Upgrading Galera Cluster" in the MariaDB documentation.
+ * Checks that all members run the same OS release, because the release determines the database version. With mixed
+ * versions, a state transfer could copy files to an older member that cannot read them. See "Upgrading Galera Cluster"
+ * in the MariaDB documentation.
  */
 export const checkSameOsRelease: PreflightCheck = ({ sight: { apt, release, title } }, _, reference) => {
   const desired = reference?.sight.release;
@@ -87,7 +88,10 @@ export const checkSecurityModules: PreflightCheck = ({ sight: { profile, selinux
   };
 };
 
-/** Checks that the kernel supports XFS, the data volume's file system. The packages provide only the XFS tools. */
+/**
+ * Checks that the kernel supports XFS, the data volume's file system. The provider installs the XFS tools, but cannot
+ * add kernel support.
+ */
 export const checkXfsSupport: PreflightCheck = ({ sight: status }) => {
   if (status.xfs !== false) return undefined;
   return {
