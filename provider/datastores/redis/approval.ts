@@ -1,7 +1,7 @@
 import { commonApprovalRules, approvalNeverRequired, type ApprovalRules } from "../../planning/approval";
 import type { Action } from "./plan";
 
-/** For each Redis action, whether `pulumi up` may perform it without the preview having listed it. */
+/** Says which Redis actions `pulumi up` may perform even if the preview did not list them. */
 export const actionApprovalRules: ApprovalRules<Action> = {
   ...commonApprovalRules,
   // A member starts on its own data, as it does at a boot.

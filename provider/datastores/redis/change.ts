@@ -6,8 +6,8 @@ import { describePermissionChange } from "./settings/permissions";
 import type { Status } from "./status";
 
 /**
- * Predicts a member's status after the user has changed settings or passwords, but before the change is applied. Adding
- * or removing members has no effect here, because a member's configuration names no other members.
+ * Predicts a member's status after the user has changed settings or passwords, but before the change is applied. A
+ * change of membership is ignored, because a member's configuration file does not list the other members.
  */
 export function statusWithPendingChange(status: Status, { options, passwords }: ArgumentChange<Options>): Status {
   if (!("configured" in status)) return status;

@@ -74,7 +74,8 @@ function previouslyKnownIds(names: string[], observed: Record<string, Status | u
  * Returns the statuses as they will be once any failover in progress has ended.
  *
  * One member may have been queried before a failover and another after it. Their shard then appears to have no primary.
- * A preview does not need to know the real winner, so the first candidate becomes the primary.
+ * A preview does not need to know which member really won, so the first one from `membersInFailover` becomes the
+ * primary.
  */
 function afterFailover(assumed: Statuses): Statuses {
   const candidates = membersInFailover(assumed);

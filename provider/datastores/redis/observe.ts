@@ -91,8 +91,8 @@ export async function observeMemberStatus(cluster: RedisContext, member: Member)
 }
 
 /**
- * Returns the status of a member whose server responds. The `first` argument is "yes" while the server runs its first
- * AOF rewrite after a full sync.
+ * Returns the status of a member whose server responds. `first` is "yes" if the first AOF rewrite after a full sync is
+ * unfinished, and undefined otherwise.
  */
 async function respondingStatus(
   cluster: RedisContext,
@@ -123,8 +123,8 @@ function unresponsiveStatus({ state, why }: ServerObservation, prepared: HostSta
 }
 
 /**
- * Checks that the running server accepts exactly the desired client passwords, and returns the result as `secured`. The
- * check is skipped if the configuration file is already known to be missing or outdated.
+ * Sets a status's `secured` field to whether the running server accepts exactly the desired client passwords. Returns
+ * no field if the ACL line in the configuration file is missing or outdated, because the member needs an update anyway.
  */
 const checkClientPasswords = (
   { passwords }: RedisContext,
@@ -133,23 +133,22 @@ const checkClientPasswords = (
 ): { secured?: boolean } =>
   secured ? { secured: isDeepStrictEqual([...view.passwords].sort(), passwords.map(sha256).sort()) } : {};
 
-/**
- * Returns the part of a member's status that its running server reports. If the server has keys in a slot that another
- * node owns, that slot is listed as importing.
- */
+/** Returns the part of a member's status that its running server reports. */
 async function observeServerStatus(
   cluster: RedisContext,
   guest: Guest,
   view: ServerView,
 ): Promise<Omit<ServerStatus, "current">> {
+  // Keys in a slot that another node owns are left over from an interrupted migration. Such a slot is reported as
+  // importing, so that the plan finishes the migration.
   const strays =
     view.nodes.length < 2 ? [] : await findUnownedSlotsWithKeys(guest, cluster.authority, findSelfNode(view.nodes));
   return toServerStatus(withStraySlots(view, strays), [...cluster.spec.members, ...cluster.leaving]);
 }
 
 /**
- * Returns a copy of the server's replies in which the slots in `strays` are listed as importing. The server has keys in
- * these slots without owning them, and `CLUSTER NODES` may not show that.
+ * Returns a copy of the server's replies with more slots marked as importing. `strays` lists those slots: the server
+ * has keys in them, but another node owns them. `CLUSTER NODES` does not always show such slots as importing.
  */
 function withStraySlots(view: ServerView, strays: number[]): ServerView {
   const ownerOf = (slot: number) => view.nodes.find(({ slots }) => hasSlot(parseSlots(slots), slot));

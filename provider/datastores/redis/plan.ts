@@ -161,8 +161,8 @@ function withSlotOwnership(context: BasePlanContext<Status>): PlanContext {
 }
 
 /**
- * Returns whether the member's server is running or would start again. A member whose volume marks it as removed can
- * still be running, if its `leave` step was interrupted.
+ * Returns whether the member's server is running or would start again. A running server counts even if its volume says
+ * that the member was removed, because the `leave` step may have been interrupted before the stop.
  */
 const mayServe = (status: Status): boolean => willComeUpWithData(status) || status.is === "up";
 
@@ -183,9 +183,11 @@ function prepareGuests(context: PlanContext): Step<Action>[] {
 }
 
 /**
- * Plans the steps that bring members back into service. Members with data are started, and unresponsive members with an
- * outdated configuration are restarted. No join is needed, because the members keep their addresses and reconnect by
- * themselves. Other changes are only announced, because slot ownership is unknown until the members are up.
+ * Plans the steps that bring members back into service.
+ *
+ * - Members with data are started. They need no `join`, because they keep their addresses and reconnect by themselves.
+ * - Unresponsive members with an outdated configuration are restarted.
+ * - All other changes get only placeholder steps, because slot ownership is unknown until the members are up.
  */
 function planReturnToService(context: PlanContext, returning: string[]): Step<Action>[] {
   const unconfigured = memberNamesWhere(context.staying, (status) => status.is === "silent" && !status.configured);
@@ -211,8 +213,8 @@ function startReturning(names: string[], observed: Record<string, Status>): Step
 /**
  * Returns the `verify` or `bootstrap` step that follows the start of the members that have data.
  *
- * The step lists its members only if every member has passed `verify` before and none is being removed. Otherwise an
- * earlier run was interrupted or the membership is changing, and the list is not known yet.
+ * Usually this is `verify` on all members. It is a placeholder step with no members if a member is being removed, or
+ * has never passed `verify`. In those cases the step's members are known only once the cluster is running.
  */
 function stepAfterReturn({ staying, gone, begun }: PlanContext): Step<"verify" | "bootstrap"> {
   const hadData = (status: Status) => "hasHadData" in status && status.hasHadData;
@@ -368,7 +370,7 @@ const moveStep = ({ from, to, slots }: Move<string>): Step<"move"> => ({
 /**
  * Returns whether a `verify` step is needed even if nothing else changes. That step cleans up:
  *
- * - an outdated marker file on a member's volume;
+ * - a volume marker that does not say yet that the member has data, or still says that it is removed or stopped;
  * - a node in `CLUSTER NODES` that belongs to no member;
  * - a slot that is still marked as migrating.
  */
@@ -380,8 +382,10 @@ const needsCleanup = ({ guests, counted }: PlanContext): boolean =>
 /**
  * Returns how many members may be unavailable at once, and the reason for that limit.
  *
- * If every shard has a replica, no primary has to stop, so the limit is one member per shard. Otherwise primaries have
- * to stop, and the limit keeps a majority of them running even if one more fails.
+ * - If every shard has a replica, the limit is one member per shard. A primary hands over to a replica before it stops,
+ *   so every shard keeps a primary.
+ * - If a shard has no replica, its primary must stop. The limit then keeps a majority of the primaries running, even if
+ *   one more fails.
  */
 export function maxUnavailableMembers(members: string[]): { most: number; because: string } {
   const shards = [...new Set(members.map(shardOf))];

@@ -67,11 +67,11 @@ const countRecentFullSyncs = async (guest: Guest, server: string): Promise<numbe
     ),
   );
 
-/** The facts about a responding member from which the `status` command picks the problem to show. */
+/** The facts about a responding member that `describeWorstProblem` checks. */
 interface Findings {
   /** The reason why a replica is not in sync yet. */
   link?: string;
-  /** The slots that this member is importing and for which it knows no owner, because the migration was interrupted. */
+  /** The half-migrated slots for which this member knows no owner. It answers CLUSTERDOWN for their keys. */
   lost: string;
   /** The number of recent full syncs. Zero if the replica is in sync. */
   syncs: number;

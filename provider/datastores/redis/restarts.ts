@@ -16,8 +16,8 @@ interface RestartContext extends Pick<PlanContext<Status>, "counted" | "upgrades
  * Plans the rolling restart of one shard, for the members that need a new setting, flavor or image. The replicas
  * restart first. Then one replica is promoted, and the old primary restarts.
  *
- * If all replicas are being removed, one of them is promoted only for the duration of that restart. A primary without
- * slots restarts without a promotion, which Redis would not allow.
+ * - If the promoted replica is being removed, the old primary is promoted back after its restart.
+ * - A primary without slots restarts without a promotion, because Redis cannot fail over a shard that has no slots.
  */
 export function planShardRestarts(
   context: RestartContext,

@@ -48,8 +48,9 @@ export function checkSafetyRules(membership: Membership): Refused | undefined {
 }
 
 /**
- * Refuses if the members may form two separate clusters. The sign is a slot owner that some member does not know.
- * `CLUSTER MEET` would merge the clusters and keep one owner per slot, so the other owner's keys would be lost.
+ * Refuses if a primary with slots is missing from another member's `CLUSTER NODES`, because the members may then form
+ * two separate clusters. `CLUSTER MEET` would merge those clusters and keep one owner per slot, so the other owner's
+ * keys would be lost.
  */
 const membersFormOneCluster: Rule = ({ counted }) => {
   const inCluster = runningMembers(counted).filter(([, view]) => hasJoinedCluster(view) || view.slots !== "");
@@ -165,8 +166,8 @@ const failoverStaysPossible: Rule = ({ counted, replaced }) => {
 };
 
 /**
- * Checks that the members' OpenStack servers can be replaced safely. Pulumi deletes such a server before any step runs.
- * Returns a refusal in two cases:
+ * Checks that Pulumi may delete and recreate the OpenStack servers of the members in `replaced`. Pulumi deletes a
+ * server before this provider can run any step, so no step can prepare the member. Returns a refusal in two cases:
  *
  * - The member is a primary with a running replica. Clients would wait until the cluster detects the failure.
  * - Another member of its shard has data that are not on disk yet. A crash of that member would lose those data.

@@ -15,7 +15,7 @@ export interface Shard {
   members: string[];
   /** The member that should be the shard's primary. */
   head: string;
-  /** The shard's current primary. Set only if that member is being removed, so that `head` must take over from it. */
+  /** The shard's current primary, if that member is being removed. `head` is then promoted in its place. */
   instead?: string;
 }
 
@@ -106,8 +106,8 @@ export function findUnfinishedSlotMoves(statuses: Statuses): Move<string>[] {
 }
 
 /**
- * Returns the current primary of a member's shard. If the member has failed over during a slot migration, the new
- * primary has the keys that were already migrated.
+ * Returns the current primary of a member's shard. This may be another member, if the shard had a failover during a
+ * slot migration. The keys that were already migrated are then on the new primary.
  */
 function primaryOf(member: string | undefined, statuses: Statuses): string | undefined {
   if (member === undefined) return undefined;

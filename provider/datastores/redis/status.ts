@@ -9,8 +9,8 @@ import {
 import { parseSlots, type Slots } from "./slots/slots";
 
 /**
- * The state of a member's host: its packages, volume and configuration files. `configured` ignores the ACL line of the
- * clients' user, which `secured` covers.
+ * The state of a member's host: its packages, volume and configuration files. The inherited field `configured` covers
+ * the whole configuration file except the ACL line of the clients' user. The field `secured` covers that line.
  */
 export interface HostStatus extends BaseHostStatus {
   /**
@@ -66,8 +66,8 @@ export interface ServerStatus {
 /**
  * The observed status of a Redis member.
  *
- * The `estranged` flag marks a server that still uses the credentials of an earlier, aborted attempt to create the
- * cluster. Such a member counts as down, and is restarted.
+ * `estranged` is set if the server is running with the credentials of an earlier, aborted attempt to create the
+ * cluster. This package cannot log in to such a server, so it treats the member as down and restarts it.
  */
 export type Status =
   | UnobservedMemberStatus
@@ -99,8 +99,9 @@ export const runningMembers = (statuses: Statuses): [name: string, view: Running
   statuses.filter((each): each is [string, RunningStatus] => each[1].is === "up");
 
 /**
- * Returns the members that were observed in the middle of a failover. Such a member reports itself as a replica, yet
- * another replica names it as its primary, and no member of the shard reports itself as the primary.
+ * Returns the members that were observed in the middle of a failover. Members are queried at slightly different times,
+ * so a shard may appear to have no primary. In such a shard, this returns each replica that another replica names as
+ * its primary.
  */
 export const membersInFailover = (statuses: Statuses): string[] => {
   const replicas = runningMembers(statuses).filter(
@@ -127,7 +128,10 @@ export const slotsByPrimary = (statuses: Statuses): Map<string, Slots> =>
       .map(([name, { slots }]) => [name, parseSlots(slots)]),
   );
 
-/** Summarises the members for a message. Slot ranges are omitted, so that all healthy primaries form one group. */
+/**
+ * Summarises the members for a message. Slot ranges are omitted, so that all healthy primaries have the same
+ * description and are listed together.
+ */
 export const describeMembers = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);
 
 function describeMember(status: Status): string {

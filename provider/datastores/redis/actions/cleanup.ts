@@ -10,9 +10,9 @@ import { findUnownedSlotsWithKeys } from "../slots/strayKeys";
 /**
  * Cleans up after interrupted runs, then waits until the members agree on the cluster state.
  *
- * - Slots that are still marked as migrating are set to stable. A slot is skipped if some of its keys have already
- *   migrated; the next plan migrates the rest.
- * - Failed nodes that are not members are removed with `CLUSTER FORGET`.
+ * - Clears the migrating or importing flag of slots whose migration was interrupted. A slot keeps its flag if some of
+ *   its keys are already on the target, so that the next `pulumi up` finishes that migration.
+ * - Runs `CLUSTER FORGET` for failed nodes that are not members.
  */
 export async function cleanUpClusterState(cluster: RedisContext, logGuest: Guest): Promise<void> {
   await waitForRunningSlotMove(cluster);
@@ -34,8 +34,8 @@ export async function cleanUpClusterState(cluster: RedisContext, logGuest: Guest
 }
 
 /**
- * Runs `CLUSTER SETSLOT STABLE` for every slot that is marked as migrating or importing. The slots in `strays` are
- * skipped, because some of their keys have already migrated.
+ * Runs `CLUSTER SETSLOT STABLE` for every slot that is marked as migrating or importing. `strays` lists the slots to
+ * skip: those with keys that have already reached the target.
  */
 async function closeOpenSlots(cluster: RedisContext, views: ServerViews, strays: number[]): Promise<void> {
   for (const [name, { nodes }] of views) {

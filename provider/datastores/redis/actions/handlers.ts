@@ -12,15 +12,12 @@ import { saveToDisk } from "../persistence/saving";
 import { resetMemberData, startMember } from "./start";
 import { verifyMemberHealth } from "./verify";
 
-/**
- * Migrates slots to another member, and waits until that member has saved the keys to disk.
- *
- * In the `snapshots` persistence mode, the source then takes a snapshot too. Its older snapshot still contains the
- * migrated keys. After a restart from that snapshot, the next plan would bring back keys that clients have deleted.
- */
+/** Migrates slots to another member, and waits until that member has saved the keys to disk. */
 const move: ActionHandler = async (cluster, member, step) => {
   await moveSlots(cluster, member, step);
   await saveToDisk(cluster, [step.to!], await cluster.guest(step.to!));
+  // The source's last snapshot still contains the migrated keys, so take a new one. If the source restarted from the
+  // old snapshot, the next `pulumi up` would migrate those keys again, including keys that clients have deleted since.
   if (cluster.spec.options.persistence === "snapshots")
     await saveToDisk(cluster, [member.name], await cluster.guest(member.name));
 };

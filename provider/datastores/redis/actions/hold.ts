@@ -2,7 +2,10 @@ import { markMemberStopped } from "../../../guest/volume";
 import { configureSystemdUnit, type ActionHandler } from "./prepare";
 import { stopServerSafely } from "../failover/stopAndPromote";
 
-/** Saves a member's data and stops its server. The server stays down, even after a reboot, until a run starts it. */
+/**
+ * Saves a member's data and stops its server. The server stays down, even after a reboot, until `pulumi up` starts it
+ * again.
+ */
 export const stopMemberAndKeepStopped: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   await stopServerSafely({ cluster, guest, step }, "hold", {

@@ -89,8 +89,9 @@ function primaryToReplicate(name: string, views: ServerViews): Node | undefined 
  * Restarts a former primary with an empty data directory, so that it can become a replica through a full sync. This is
  * needed when a primary hung during a slot migration and its replica took over.
  *
- * Redis does not let a primary that has keys become a replica. Redis 7.0 drops the keys itself, but that is not safe
- * either: the server would then receive only the writes made since the failover.
+ * `CLUSTER REPLICATE` alone does not work, because Redis rejects it on a primary that has keys. Redis 7.0 drops the
+ * former primary's keys by itself, but that server needs the restart too. Without it, the server would receive only the
+ * writes made since the failover, instead of a full sync.
  */
 async function restartWithoutData(cluster: RedisContext, member: Member, step: Step<Action>): Promise<void> {
   const guest = await cluster.guest(member.name);

@@ -50,7 +50,7 @@ export type ActionHandler = (cluster: RedisContext, member: Member, step: Step<A
 
 const sysctlFile = "/etc/sysctl.d/60-datastore-redis.conf";
 
-/** Returns the server's package, the name prefixes of the packages that are upgraded with it, and its systemd unit. */
+/** Describes the Redis packages for the install and upgrade code that all datastores share. */
 export function serverPackages(options: Options): ServerPackages {
   const { server } = vendorPackagesAndUser(options);
   return { server: { name: server }, families: packageNamePrefixes, unit: `${server}.service` };
@@ -112,9 +112,8 @@ export async function configureSystemdUnit({ spec: { options } }: RedisContext, 
 }
 
 /**
- * Writes a member's certificates and configuration file. A running server also gets its ACL users, certificates and
- * runtime settings immediately. The configuration file is written last, so an up-to-date file proves that everything
- * else was applied.
+ * Writes a member's certificates and configuration file. If the server is running, this step also applies the ACL
+ * users, certificates and runtime settings to it without a restart.
  */
 export const configureMember: ActionHandler = async (cluster, member, step) =>
   void (await applyConfiguration(cluster, member, step));
@@ -151,6 +150,7 @@ export async function applyConfiguration(cluster: RedisContext, member: Member, 
     if (isNewCertificate || !(await isConfiguredForAuthorities(guest, authority)))
       await waitForNewCertificate(guest, member, authority);
   }
+  // Write the file only after the running server has the settings. A later run skips this step if the file is current.
   const wrote = await guest.write(configFile, text, { mode: "600", owner });
   // If the server restarted after it received the settings, it read the old file, and no observation would detect that.
   if (view && wrote && (await readInvocationId()) !== invocationId) return applyConfiguration(cluster, member, step);
@@ -255,8 +255,8 @@ export const updateClientAclUser: ActionHandler = async (cluster, { name }) => {
 };
 
 /**
- * Updates the clients' ACL user if it still has the default permissions of an earlier version of this package. This
- * way, all members grant the same permissions after any change to the cluster.
+ * Updates the clients' ACL user if it still has the default permissions of an earlier version of this package. The
+ * `verify` step calls this for every member, so that old and newly configured members grant the same permissions.
  */
 export async function upgradeClientPermissions(cluster: RedisContext, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
@@ -276,8 +276,8 @@ function refuseUnknownCommand(guest: Guest, output: string): void {
 }
 
 /**
- * Awaits an `ACL SETUSER` call, and throws a clearer error if the server rejects an unknown command name. Redis 7.0
- * does not detect such names earlier, when the configuration file is validated.
+ * Awaits an `ACL SETUSER` call, and throws a clearer error if the server rejects an unknown command name. This is
+ * needed for Redis 7.0, where `validateConfiguration` does not catch such names.
  */
 const explainUnknownCommand = (guest: Guest, update: Promise<unknown>): Promise<unknown> =>
   update.catch((error: unknown) => {

@@ -28,12 +28,13 @@ sync -f ${mountPoint}`);
 
 /**
  * Starts a member's server and waits until it responds. A server with data keeps its node ID, and an empty one gets a
- * new ID. When a stopped cluster is started, each replica first waits until the primaries agree on the cluster state.
+ * new ID.
  */
 export const startMember: ActionHandler = async (cluster, member, step) => {
   const { owner, options } = cluster.spec;
   const guest = await cluster.guest(member.name);
   await refuseIfVersionDiffersFromCluster(cluster, member, { name: vendorPackagesAndUser(options).server });
+  // When a stopped cluster starts again, the replicas wait until the primaries agree on the cluster state.
   if (step.argument === "replicas")
     await memoizePerStep(step, "wait for the primaries to agree", () =>
       waitForClusterAgreement(cluster, allMemberNames(cluster), guest),
@@ -49,7 +50,7 @@ export const startMember: ActionHandler = async (cluster, member, step) => {
   await waitUntilResponding(cluster, guest, hasHadData ? noProgressTimeoutSeconds : shortTimeoutSeconds);
 };
 
-/** Returns whether the server runs with credentials that this run does not have. */
+/** Returns whether connecting to the server fails because of a wrong password or an untrusted certificate. */
 const hasUnknownCredentials = async (cluster: RedisContext, guest: Guest): Promise<boolean> =>
   isCredentialMismatch((await queryServer(guest, cluster.authority)).why);
 

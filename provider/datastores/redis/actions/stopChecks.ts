@@ -24,11 +24,10 @@ export interface MemberStopContext {
 const replanRemedy = "run `pulumi up` again to plan from the current state";
 
 /**
- * Refuses to restart a primary if its shard has another member. The plan promotes that member first, but a later
- * failover may have reversed the promotion. This check therefore reads the roles again.
+ * Refuses to restart a primary while another member of its shard could take over from it.
  *
- * Even a member that is out of sync blocks the restart, because it could take over with incomplete data. There is one
- * exception: if the primary is being restarted because it was unresponsive, only a connected replica blocks it.
+ * The plan promotes a replica before it restarts a primary. A failover may have swapped the roles back since then, so
+ * this check queries the current roles.
  */
 export async function refuseToRestartPrimary({ cluster, guest, step }: MemberStopContext): Promise<ServerViews> {
   const views = await queryServers(cluster, allMemberNames(cluster));
@@ -38,6 +37,8 @@ export async function refuseToRestartPrimary({ cluster, guest, step }: MemberSto
     memberView.nodes.some(({ address }) => address === memberAddress(cluster, name)),
   );
   const replicas = connectedReplicasOf(memberView.id, views);
+  // A member that is out of sync also blocks the restart, because it could take over with incomplete data. If the
+  // primary is being restarted because it was unresponsive ("silent"), only a connected replica blocks the restart.
   const [candidate] = step.argument === "silent" ? replicas : [...replicas, ...knownPeers];
   if (candidate === undefined) return views;
   throw new Refused(
@@ -56,14 +57,13 @@ export const connectedReplicasOf = (id: string, views: ServerViews): string[] =>
 /**
  * Refuses if one step would stop both a primary and its replica. That can happen if a failover swapped roles after the
  * plan was made.
- *
- * If no member has been stopped yet, this function first waits until all members agree on the cluster state.
  */
 export async function refuseToStopPrimaryWithReplica({ cluster, guest, step }: MemberStopContext): Promise<void> {
   let views = await queryServers(cluster, allMemberNames(cluster));
   const held = await Promise.all(
     allMemberNames(cluster).map(async (name) => isMemberMarkedStopped(await cluster.guest(name))),
   );
+  // Before the first member stops, wait until the cluster is healthy and all members agree on its state.
   if (views.size > 0 && !held.includes(true))
     views = await waitForClusterAgreement(cluster, memberNamesOf(cluster.spec), guest, "exactly");
   const stopping = [...views].filter(([name]) => step.on.includes(name));
@@ -110,14 +110,9 @@ export async function refuseIfOwnsSlotsOrKeys({ cluster, guest }: MemberStopCont
 }
 
 /**
- * Refuses to stop a replica whose primary does not respond. The primary may have crashed, and the replica must then
- * take over. Otherwise the primary would come back with only the data on its disk, and newer writes would be lost.
+ * Refuses to stop a replica whose primary does not respond, because the primary may have crashed.
  *
- * The stop is still allowed in two cases:
- *
- * - This package stopped the primary on purpose, so the primary has saved all its data.
- * - The replica does not respond either, and the primary's process is running. One cause may have made both
- *   unresponsive, and the primary still has all its data in memory.
+ * A crashed primary restarts with only the data on its disk. Newer writes survive only if the replica takes over.
  */
 export async function refuseIfPrimaryIsUnresponsive({ cluster, guest }: MemberStopContext): Promise<void> {
   const { said: view } = await queryServer(guest, cluster.authority);
@@ -126,7 +121,10 @@ export async function refuseIfPrimaryIsUnresponsive({ cluster, guest }: MemberSt
     : await findPrimaryOfUnresponsive(cluster, guest);
   if (primary === undefined || (await queryServers(cluster, [primary])).has(primary)) return;
   const primaryGuest = await cluster.guest(primary).catch(() => undefined);
+  // A primary that this package stopped on purpose has saved all its data.
   if (primaryGuest && (await isMemberMarkedStopped(primaryGuest).catch(() => false))) return;
+  // Neither server responds, but the primary's process is running, so it still has all its data in memory. Both servers
+  // may hang for the same reason, and the replica must then be allowed to restart.
   if (primaryGuest && !view && (await readServerUnitState(primaryGuest, cluster).catch(() => "unknown")) === "active")
     return;
   throw new Refused(
@@ -141,8 +139,8 @@ const primaryNameOf = (cluster: RedisContext, nodes: Node[], { of }: Node): stri
   memberNameAt(cluster, nodes.find(({ id, slots }) => id === of && slots !== "")?.address);
 
 /**
- * Finds the primary of an unresponsive member by asking the other members. The first one that knows the unresponsive
- * member gives the answer. Returns undefined if the member's server is not running.
+ * Returns the primary of an unresponsive member, as listed in another member's `CLUSTER NODES`. Returns undefined if
+ * the unresponsive member's server is not running.
  */
 async function findPrimaryOfUnresponsive(cluster: RedisContext, guest: Guest): Promise<string | undefined> {
   if (isUnitDown(await readServerUnitState(guest, cluster))) return undefined;

@@ -10,8 +10,7 @@ import { cleanUpClusterState } from "./cleanup";
 
 /**
  * Confirms that a member is healthy at the end of a run. Waits until the cluster is consistent and the member's data
- * are on disk. Then records on the volume that it has held data, so that the server refuses to start if those data
- * later disappear.
+ * are on disk.
  */
 export const verifyMemberHealth: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
@@ -21,6 +20,7 @@ export const verifyMemberHealth: ActionHandler = async (cluster, member, step) =
   await guest.run(enableUnitScript(vendorPackagesAndUser(options).server));
   if (options.persistence === "snapshots") await makeFirstSnapshot(cluster, guest);
   else await waitUntilPersisted(cluster, [member.name], guest);
+  // Once `hasHadData` is set, the server refuses to start if its data files are missing.
   await writeVolumeMarker(guest, owner, member, { hasHadData: true, left: false });
 };
 

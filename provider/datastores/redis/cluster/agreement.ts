@@ -16,7 +16,8 @@ import { unionSlots, slotCount } from "../slots/slots";
  *
  * - `any`: members that do not respond or are not in the cluster are ignored.
  * - `in`: every given member must be in the cluster.
- * - `exactly`: as `in`, and the cluster must have no other node, no migrating slot and no disconnected replica.
+ * - `exactly`: every given member must be in the cluster. The cluster must also have no other node, no migrating slot
+ *   and no disconnected replica.
  */
 type Presence = "in" | "exactly" | "any";
 
@@ -72,7 +73,7 @@ function describeSlotProblem(name: string, { nodes, cluster }: ServerView, exact
   return open.length > 0 && of === undefined ? `${name} has slots that are still migrating` : undefined;
 }
 
-/** Returns a message if this member does not see every node in `ids` as healthy. The message gives their number. */
+/** Describes how many of the nodes in `ids` a member does not see as healthy. Returns undefined if there are none. */
 function describeUnknownMembers(name: string, { nodes }: ServerView, ids: string[]): string | undefined {
   const known = nodes.filter((node) => isPastHandshakeWithAddress(node) && !isNodeFailed(node)).map(({ id }) => id);
   const unknown = ids.filter((id) => !known.includes(id));

@@ -102,8 +102,11 @@ const viewCommands: Command[] = [
 ];
 
 /**
- * Asks a server about itself and its cluster. Returns the parsed replies as `said`, or the error as `why`. A server
- * that is still loading its data gives no `said`, but `info` shows its progress.
+ * Asks a server about itself and its cluster. The result has these fields:
+ *
+ * - `said`: the parsed replies. Missing if the connection or any command failed.
+ * - `why`: the error message, or "" on success.
+ * - `info`: the `INFO` fields. A server that is still loading its data returns these too, and they show its progress.
  */
 export async function queryServer(
   guest: Guest,

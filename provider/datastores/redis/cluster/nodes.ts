@@ -78,8 +78,9 @@ export const primariesAwaitingFailover = (nodes: Node[]): Node[] =>
  * Returns a string that lists the owner of each slot, for comparing the views of different nodes. The slots in
  * `excluded` are left out.
  *
- * Callers exclude migrating slots, because nodes may never agree on those. An importing node ignores all claims to the
- * slot, so it knows no owner after the source fails over (Redis: `cluster.c`, clusterUpdateSlotsConfigWith).
+ * Callers exclude migrating slots, because the nodes may never agree on their owner. A node that is importing a slot
+ * ignores gossip about who owns it. If the source fails over, that node therefore never learns the new owner (Redis:
+ * `cluster.c`, clusterUpdateSlotsConfigWith).
  */
 export const slotOwnershipSignature = (nodes: Node[], excluded: Slots = []): string =>
   nodes

@@ -56,8 +56,9 @@ export interface MemberWaitCondition {
 /**
  * Waits until `check` passes for each of the given members. Members that do not respond are skipped.
  *
- * The wait times out when the members that still fail the check stop making progress. The other members are not
- * measured, because client writes on them would look like progress forever.
+ * The wait times out if no progress is seen for `noProgressTimeoutSeconds`. Progress is measured only on the members
+ * that still fail the check. On a member that has passed, client writes would look like progress and prevent the
+ * timeout.
  */
 export async function waitUntilMembersPassCheck(
   cluster: RedisContext,
@@ -117,8 +118,8 @@ export async function queryServerOnceLoaded(cluster: RedisContext, guest: Guest)
 }
 
 /**
- * Queries a server once during a wait. Returns the result of `check`, or the reason why the server did not respond.
- * Throws if the server failed to start, because waiting would not help.
+ * Performs one poll for `waitUntil`: queries a server and passes its replies to `check`. Returns the result of `check`,
+ * or the reason why the server did not respond. Throws if the server failed to start, because waiting would not help.
  */
 export async function queryServerAndCheck(
   cluster: RedisContext,

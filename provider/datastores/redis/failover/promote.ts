@@ -47,8 +47,8 @@ async function findOlderMembers(cluster: RedisContext, member: string, peers: st
  * Sets `cluster-replica-no-failover` on a replica that still runs the older version during an upgrade. That replica
  * cannot read a full sync from an upgraded primary, so it must not take over.
  *
- * Call this only once the upgraded replica is ready for promotion. If the primary failed before that, the older replica
- * might have the only copy of the data.
+ * Call this only once the upgraded replica is ready for promotion. Until then the older replica must be able to take
+ * over, because it may have the only copy of the data if the primary fails.
  */
 async function disableFailover(cluster: RedisContext, name: string): Promise<void> {
   await runWriteCommands(await cluster.guest(name), cluster.authority, [

@@ -74,8 +74,8 @@ export async function waitForReplicasToResync(
  * Returns a polling function that yields true once a replica is in sync, or else the reason why it is not. The function
  * throws if the full sync keeps restarting.
  *
- * The link status alone is not enough: a replica that was disconnected while loading briefly shows its link as up. The
- * replica must also reach the offset that its primary had when the link came up.
+ * A replica counts as in sync when its link is up and it has reached the offset that its primary had when the link came
+ * up. The offset is needed because a replica that was disconnected while loading briefly shows its link as up.
  */
 export function createReplicaSyncCheck(
   cluster: RedisContext,

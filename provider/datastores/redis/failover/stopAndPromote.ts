@@ -34,7 +34,7 @@ const maxFailoverAttempts = 5;
  * The reason why a member stops.
  *
  * - `restart`: it comes back shortly, possibly on another host.
- * - `hold`: the whole cluster stops until a run starts it again.
+ * - `hold`: the whole cluster stops until `pulumi up` starts it again.
  * - `leave`: it is removed permanently.
  * - `copy`: it comes back empty and receives a full sync.
  */
@@ -42,11 +42,11 @@ type StopReason = "restart" | "hold" | "leave" | "copy";
 
 /** The checks and waits that must pass before a member stops. Each `StopReason` has its own set. */
 interface StopConditions {
-  /** Runs once for all members that stop in parallel, before any of them is changed. */
+  /** A check that runs once per step, not once per member. It runs before any of the step's members is changed. */
   together: (stop: MemberStopContext) => Promise<void>;
   /** Waits until the data that the member holds in memory are on disk, on this member or on others. */
   save: (stop: MemberStopContext) => Promise<void>;
-  /** Refuses if clients still depend on this member. Returns the servers' replies, if the check queried any. */
+  /** Refuses if clients still depend on this member. Returns the server replies that it used, which may be none. */
   refuseIfNeeded: (stop: MemberStopContext) => Promise<ServerViews>;
   /** What the server does if it cannot save its data at shutdown. */
   unsaved: "keep running" | "stop anyway";
@@ -86,19 +86,10 @@ const conditions: Record<StopReason, StopConditions> = {
 /**
  * Stops a member's Redis server without losing an acknowledged write. Steps must not stop a server in any other way.
  *
- * After a crash a server has only the data on its disk. Newer writes survive only if a replica takes over. The function
- * therefore works in this order:
+ * `reason` selects the checks and waits from `conditions`. The caller may pass two callbacks:
  *
- * 1. Checks that the stop interrupts no operation, and that no replica stops in parallel with its primary.
- * 2. Waits until the member's data are on disk. For a member that is being removed, the remaining members' disks count.
- * 3. Checks that clients do not depend on the member. A primary must first hand over to a replica, if it has one. A
- *    member that is being removed must own no slots, and must not have the only copy of any key.
- * 4. Checks that the member's primary responds. If the primary has crashed, the member is needed to take over.
- * 5. Calls `mark`, which keeps the server from starting by itself. This comes after check 4, because a replica that is
- *    refused there must still restart after a crash.
- * 6. Makes the server save its data and exit. A server that cannot save keeps running, unless others have its data.
- *
- * Items 1 to 3 depend on the reason for the stop: see `conditions`. `prepare` is called between 1 and 2.
+ * - `prepare` runs before the wait for the data to be saved.
+ * - `mark` runs just before the shutdown, and keeps the server from starting again by itself.
  */
 export async function stopServerSafely(
   stop: MemberStopContext,
@@ -106,12 +97,19 @@ export async function stopServerSafely(
   { prepare = noop, mark = noop }: { prepare?: () => Promise<void>; mark?: () => Promise<void> } = {},
 ): Promise<ServerViews> {
   const { together, save, refuseIfNeeded, unsaved } = conditions[reason];
+  // The stop must not interrupt a slot migration, or stop a primary in parallel with its replica.
   await memoizePerStep(stop.step, "check stop preconditions", () => together(stop));
   await prepare();
+  // Wait until the member's data are on disk. If the member is being removed, wait for the remaining members instead.
   await save(stop);
+  // A primary that restarts must have handed over to a replica, if it has one. A member that is being removed must own
+  // no slots, and must not have the only copy of any key.
   const views = await refuseIfNeeded(stop);
+  // If the member's primary has crashed, its newest writes survive only if this member takes over.
   await refuseIfPrimaryIsUnresponsive(stop);
+  // Mark only after all checks have passed. If the stop is refused, the server must still restart after a crash.
   await mark();
+  // A server that cannot save its data keeps running, unless other members have those data.
   await shutDown(stop, unsaved);
   return views;
 }
@@ -132,8 +130,8 @@ async function waitForShardToSave({ cluster, guest }: MemberStopContext): Promis
 }
 
 /**
- * Saves a server's data and stops it with the SHUTDOWN command. With SHUTDOWN, a server that cannot save reports the
- * error and keeps running. If systemd alone stopped it, the server would report nothing and be killed.
+ * Saves a server's data and stops it. Sends SHUTDOWN before `systemctl stop`, because SHUTDOWN reports a failed save
+ * and leaves the server running. `systemctl stop` would hide the failure and eventually kill the server.
  */
 async function shutDown({ cluster, guest }: MemberStopContext, unsaved: StopConditions["unsaved"]): Promise<void> {
   const { authority, spec } = cluster;
@@ -167,11 +165,11 @@ const waitUntilSaved = ({ authority }: RedisContext, guest: Guest, server: strin
   );
 
 /**
- * Promotes a replica once it is in sync and has its data on disk. Steps must not promote a replica in any other way.
- * `prepare` is called just before the failover.
+ * Promotes a replica once it is ready. Steps must not promote a replica in any other way. `prepare` is called just
+ * before the failover.
  *
- * A failover to a disconnected replica would pause the primary's writes for nothing. A new primary with unsaved data
- * would lose those data in a crash.
+ * - The replica must be in sync. If it were disconnected, the primary would pause writes for a failover that fails.
+ * - The replica must have its data on disk. As the new primary, it would lose unsaved data in a crash.
  */
 export async function failOverSafely(cluster: RedisContext, guest: Guest, prepare: () => Promise<void>): Promise<void> {
   await waitUntilPromotable(cluster, guest);

@@ -3,8 +3,8 @@ import { detectFirstAofRewriteScript } from "./disk";
 import type { Options } from "../options";
 
 /**
- * The path of the script that protects replicas' data after their primary crashes. systemd runs the script as root
- * before each server start. It also runs the script after each exit, with the argument `stopped`.
+ * The path at which `crashHookScript` is installed. systemd runs the script as root before each server start. It also
+ * runs the script after each exit, with the argument `stopped`.
  */
 export const crashHookPath = "/usr/local/lib/datastores/after-crash";
 
@@ -17,13 +17,14 @@ const runningMarker = `${dataPath}/serves`;
 export const journalTailCommand = (unit: string): string => `timeout 10 journalctl -q -o cat -n 100000 -u ${unit}`;
 
 /**
- * Returns an awk program that reads a primary's log and prints the replicas that may have newer data than the primary's
- * disk.
+ * Returns an awk program that finds the replicas that may have writes which are missing from a crashed primary's disk.
+ * The program reads the primary's log and prints the addresses of these replicas:
  *
- * - A connected replica is always printed. A server start in the log counts as a disconnection of all replicas.
- * - With an append-only file, a disconnected replica is not printed. Every write that it has is in that file by now.
- * - With snapshots, a disconnected replica is printed unless a snapshot was saved after it disconnected.
- * - With snapshots, the program prints "all" if the log mentions no replica.
+ * - Every replica that is still connected at the end of the log. A server start disconnects all replicas.
+ * - In `snapshots` mode, also every replica that disconnected after the last snapshot. If the log mentions no replica,
+ *   the program prints "all".
+ *
+ * With an append-only file, disconnected replicas do not matter, because all their writes have reached that file.
  */
 const replicasAheadProgram = (persistence: Options["persistence"]): string => `
 function saved(each) { for (each in has) if (!follows[each]) delete has[each] }
@@ -36,12 +37,14 @@ ${persistence === "snapshots" ? "/DB saved on disk|Background saving terminated 
 END { for (each in has) print each${persistence === "snapshots" ? '; if (!known) print "all"' : ""} }`;
 
 /**
- * Returns a shell function that filters a list of replica addresses. It keeps the replicas that have finished loading
- * their full sync.
+ * Returns a shell function that reads replica addresses and drops the replicas that are still loading a full sync. Such
+ * a replica lacks all writes since the sync began, so it should not take over.
  *
- * The primary's log cannot show this, because it reports success as soon as the data are sent. A replica that is still
- * loading lacks the writes made since, so it should not take over. Such a replica replies LOADING, or does not reply
- * while it flushes its old data. An unreachable replica is kept, because the network may not be up yet at boot.
+ * The function pings each replica, because the primary logs a sync as successful as soon as the data are sent.
+ *
+ * - A replica that replies LOADING is dropped.
+ * - A replica that accepts the connection but does not reply is dropped, because it is flushing its old data.
+ * - An unreachable replica is kept, because the network may not be up yet at boot.
  */
 const loadedReplicasFunction = (unit: string): string => `word() { sed -n "s/^$1 //p" ${configFile}; }
 have_read() {
@@ -61,11 +64,12 @@ have_read() {
  * - The delay applies even if only the process crashed. A server with a busy disk buffers AOF writes for up to two
  *   seconds (Redis: `aof.c`, flushAppendOnlyFile).
  * - There is no delay in the `always` persistence mode, because the append-only file is complete.
- * - There is no delay for a replica that was disconnected or still syncing. It would take over with less data.
+ * - There is no delay if all replicas were disconnected or still syncing. They would take over with less data.
  *
- * A crash during the first AOF rewrite after a full sync is handled differently. The disk then holds the data from
- * before that sync, and the previous primary has newer data. A delay would not help, because that member may be down
- * or disconnected, and never takes over by itself. The script moves the outdated data aside, and the server stays down.
+ * A recently promoted primary may crash before it has finished the first AOF rewrite after its full sync. Its disk then
+ * holds only the data from before that sync, and the shard's previous primary has newer data. A delay would not help,
+ * because the previous primary may be down or disconnected, and never takes over by itself. In this case the script
+ * moves the outdated data aside, and the crashed server stays down.
  */
 export function crashHookScript(unit: string, persistence: Options["persistence"]): string {
   const queriesReplicas = persistence === "every-second";

@@ -23,8 +23,9 @@ export const isFirstAofRewritePending = (info: InfoFields, first: string | undef
  * After a full sync, the append-only file is outdated until the first AOF rewrite ends. That takes minutes for 50 GB,
  * although the replication link is already up. If that rewrite fails, Redis reschedules it at once.
  *
- * Later rewrites are ignored, because the old file stays complete while they run. Under heavy writes, some member is
- * always rewriting (Redis: `aof.c`, startAppendOnly and AOF_WAIT_REWRITE).
+ * Later rewrites do not count as unsaved data, because the old file stays complete while they run (Redis: `aof.c`,
+ * startAppendOnly and AOF_WAIT_REWRITE). Waiting for them might never end: under heavy writes, some member is always
+ * rewriting.
  */
 export function describeUnsavedData(
   info: InfoFields,

@@ -12,7 +12,7 @@ import { vendorPackagesAndUser } from "../settings/configuration";
 import { describeUnsavedData } from "./disk";
 import { probeFirstAofRewrite } from "../observe";
 
-/** The number of failed AOF rewrites after which the wait for a server to save its data gives up. */
+/** `createDataSavedCheck` throws after this many failed AOF rewrites. */
 const maxWriteFailures = 3;
 
 /**

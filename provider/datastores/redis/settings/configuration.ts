@@ -18,6 +18,7 @@ const vendors = {
   redis: { server: "redis-server", tools: "redis-tools", user: "redis" },
   valkey: { server: "valkey-server", tools: "valkey-tools", user: "valkey" },
 };
+/** Returns the vendor's package names and system user. `server` is also the name of the binary and the systemd unit. */
 export const vendorPackagesAndUser = ({ vendor }: Pick<Options, "vendor">) => vendors[vendor];
 
 export const requiredPackages = (options: Pick<Options, "vendor">): string[] => [
@@ -51,9 +52,9 @@ export const dataPath = `${mountPoint}/${dataDirectory}`;
  * The path of `nodes.conf`, relative to the data directory. The file has its own directory, which `xfs_io` marks for
  * synchronous writes.
  *
- * Redis itself syncs the file only after critical changes, such as votes. On XFS, a power loss after any other save can
- * leave the file empty or truncated. The server then fails to start with "corrupted cluster config file" (Redis:
- * `cluster.c`, clusterSaveConfig; kernel: xfs, `inherit_sync`).
+ * Redis calls fsync on the file only after critical changes, such as votes. On XFS, a power loss after a write without
+ * fsync can leave the file empty or truncated. The server then fails to start with "corrupted cluster config file"
+ * (Redis: `cluster.c`, clusterSaveConfig; kernel: xfs, `inherit_sync`).
  */
 export const nodesConfFile = "cluster/nodes.conf";
 export const configDirectory = "/etc/datastores/redis";
@@ -153,9 +154,8 @@ export const configHeaderLineCount = 3;
  * Returns the three comment lines at the top of the configuration file, which are used to detect changed settings:
  *
  * 1. A hash of everything that needs a restart.
- * 2. The names of the settings that can change at runtime. They reveal a removed setting, which returns to its default
- *    only at a restart.
- * 3. A hash of the values of those settings.
+ * 2. The names of the runtime settings. If the user removes one, the server needs a restart to return to the default.
+ * 3. A hash of the values of the runtime settings.
  */
 export function renderConfigHeader(options: Options): string {
   const { live, fixed } = serverSettings(options);
@@ -181,8 +181,9 @@ export function describeSettingChanges(was: Options, wanted: Options): string {
 }
 
 /**
- * Returns the new content of `runningSettingsFile` after the desired runtime settings have been applied with `CONFIG
- * SET`. `running` is the file's current content. If a restart is pending, the result still shows that.
+ * Returns what `runningSettingsFile` should contain once `CONFIG SET` has applied the desired runtime settings.
+ * `running` is the file's current content. If the server also needs a restart, the first two lines are kept, so that
+ * the restart stays pending.
  */
 export function configHeaderAfterConfigSet(options: Options, running: string): string {
   if (canApplySettingsLive(options, running)) return renderConfigHeader(options);
@@ -247,7 +248,7 @@ const defaultUserLine = (client: string): string => `user default ${client}\n`;
 export const defaultUserAclLine = (passwords: Passwords, options: ClientOptions = {}): string =>
   defaultUserLine(defaultUserAclRules(passwords, options));
 /**
- * Returns every ACL line for the clients' user that needs no update. The first is the line that this version of the
+ * Returns the ACL lines for the clients' user that count as up to date. The first is the line that this version of the
  * package writes. A second line, if present, is what earlier versions wrote.
  */
 export const upToDateDefaultUserAclLines = (passwords: Passwords, options: ClientOptions = {}): string[] =>

@@ -8,8 +8,8 @@ import { canonicalSettingName, normalizeSettingValue, type Options } from "../op
 export const startupConfigFile = "/run/datastores/server.conf";
 
 /**
- * Returns this package's default settings, most of which scale with the host's memory. The `share` callback must return
- * the memory in KiB divided by `divisor`, but at least `minimum`.
+ * Returns the replication limits that this package sets by default, and one related setting. `share(divisor, minimum)`
+ * must return `max(host memory in KiB / divisor, minimum)`, as a number or as a shell expression.
  *
  * - A primary buffers all writes while a replica loads a full sync. With Redis's default limit of 64 MiB, a sync that
  *   takes minutes restarts forever. The limit is therefore raised to an eighth of the memory.

@@ -59,8 +59,8 @@ export const clientPermissions = (options: ClientOptions): string =>
   [...defaultPermissions, ...customPermissions(options)].join(" ");
 
 /**
- * Returns every set of ACL permissions for clients that needs no update. If the user has not set `clientCommands`, the
- * defaults of earlier versions of this package are accepted too.
+ * Returns the client permissions that count as up to date. The first entry is the desired permissions. If the user has
+ * not set `clientCommands`, a second entry has the defaults of earlier versions of this package.
  */
 export const upToDateClientPermissions = (options: ClientOptions): string[] =>
   options.clientCommands === undefined

@@ -53,7 +53,7 @@ export function buildSlotMoverInput(
 }
 
 /**
- * Migrates slots from this member to another.
+ * Migrates the slots in the step's `argument` from `member` to the member named in `to`.
  *
  * The migration runs in its own systemd unit, so it survives a lost SSH connection and the next run can find it. The
  * unit runs on a member of a third shard, if there is one. That way the migration survives a failure of the source or
@@ -122,8 +122,8 @@ const waitForMoveUnit = (guest: Guest, description: string): Promise<void> =>
   );
 
 /**
- * Waits until any slot migration that an earlier run started has ended. Two concurrent migrations would take each
- * other's slots. Removing a member during a migration would lose the keys that it had received.
+ * Waits until any slot migration that an earlier run started has ended. A second migration must not start before then,
+ * because both could move the same slots. A member must not be removed either, because it may still receive keys.
  */
 export async function waitForRunningSlotMove(cluster: RedisContext): Promise<void> {
   // Check every host, because the migration program may be running on a member whose Redis server is down.
