@@ -247,14 +247,14 @@ function leaseLostError(name: string, output: string): Refused {
   if (output === "rebooted")
     return new Refused(
       "cannot continue after an unexpected reboot of a member",
-      `${name} rebooted during the run, which ended its lease`,
+      `${name} rebooted during the run, which erased the lease that locks out other runs`,
       "run `pulumi up` again",
     );
   const holder = /^held (.*)/.exec(output)?.[1];
   return new Refused(
     "cannot continue, because the run lost its lease while it was disconnected",
     holder
-      ? `${name} is held by: ${holder}`
+      ? `the lease of ${name} is held by: ${holder}`
       : `the lease of ${name} was removed, probably by another run, \`unlock --force\` or a reboot`,
     "wait until any other run has ended, then run `pulumi up` again",
   );
@@ -278,7 +278,7 @@ async function acquireOrWait(guest: Guest, run: string, title: string) {
     if (Date.now() - startedAt > (leaseTtlSeconds + 10) * 1000)
       throw new Refused(
         "cannot change a cluster while another run holds its lease",
-        `${guest.name} is held by: ${holderWords.join(" ")}`,
+        `the lease of ${guest.name} is held by: ${holderWords.join(" ")}`,
         "wait for that run to finish, or stop it. Its lease expires 30 s after it stops",
       );
     if (!hasLogged)

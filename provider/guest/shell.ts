@@ -12,7 +12,7 @@ export function sh(text: TemplateStringsArray, ...values: (string | number | str
   // In a tagged template, a part with an invalid escape, such as a backslash before a digit, is `undefined`. That word
   // would otherwise end up in the command.
   if ((text as readonly (string | undefined)[]).includes(undefined))
-    throw new Error(`a backslash in a shell command must be doubled: ${text.raw.join("…")}`);
+    throw new Error(`cannot build a command with an invalid escape. Double the backslash in: ${text.raw.join("…")}`);
   return String.raw(
     { raw: text },
     ...values.map((value) =>

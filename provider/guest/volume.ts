@@ -278,8 +278,8 @@ chmod 755 ${mountPoint}`);
   const wasOnlyMarked = status.disk === "new" && mounted.disk === "ours" && !mounted.hasHadData;
   if (mounted.disk !== status.disk && !wasOnlyMarked)
     throw new Refused(
-      "cannot continue, because the volume's content changed when it was mounted",
-      `the volume ${member.volume} of ${member.name} changed from "${status.disk}" to "${mounted.disk}"`,
+      "cannot continue, because the mounted volume does not hold what was found before it was mounted",
+      `the status of the volume ${member.volume} of ${member.name} changed from "${status.disk}" to "${mounted.disk}"`,
       "run `pulumi up` again to plan from the current state",
     );
   if (mounted.disk === "new") await writeVolumeMarker(guest, owner, member, { hasHadData: false, left: false });

@@ -125,6 +125,6 @@ export function checkOtherMembersAreServing(notServing: string[], evidence: stri
   return new Refused(
     "cannot replace a member's server unless all other members are running",
     evidence,
-    `bring ${notServing.join(", ")} back first, in a run without \`replace\``,
+    `get ${notServing.join(", ")} running first, with a \`pulumi up\` without \`replace\``,
   );
 }

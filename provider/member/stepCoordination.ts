@@ -28,7 +28,7 @@ export function memoizePerStep<Result>(step: Step, key: string, compute: () => P
 export function runOneMemberAtATime(step: Step, name: string, operation: () => Promise<void>): Promise<void> {
   const previous = lastOperationByStep.get(step)?.catch(() => {
     throw new Error(
-      `cannot continue with ${name}, because a member before it failed to come back. Run \`pulumi up\` again to resume`,
+      `cannot continue with ${name}, because another member failed to rejoin the cluster. Run \`pulumi up\` again to resume`,
     );
   });
   const current = previous ? previous.then(operation) : operation();

@@ -63,7 +63,7 @@ export function refuseIfWrongMajorVersion(
   if (version === "" || matchesMajorVersion({ version: desired }, version)) return;
   const observed = [messagePrefix, server.title, version].filter(Boolean).join(" ");
   throw new Refused(
-    "must run the same major version of the database on all members, as set by `version`",
+    "cannot use a major version of the database other than the cluster's `version`",
     `${observed}, but ${desired} is required`,
     "set `image` to an image whose package sources offer that version. Or set `version` to the version that the image offers. For a new cluster, you can also omit `version`",
   );

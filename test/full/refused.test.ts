@@ -373,7 +373,7 @@ describe("requests that are refused", function () {
     {
       change: { version: "11.4" },
       says: [
-        "install orders-1: refused: must run the same major version of the database on all members, as set by `version`. Seen: orders-1 is offered MariaDB 1:10.11.…, but 11.4 is required. " +
+        "install orders-1: refused: cannot use a major version of the database other than the cluster's `version`. Seen: orders-1 is offered MariaDB 1:10.11.…, but 11.4 is required. " +
           "Way forward: set `image` to an image whose package sources offer that version. Or set `version` to the version that the image offers. For a new cluster, you can also omit `version`.",
       ],
     },

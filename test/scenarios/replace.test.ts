@@ -91,7 +91,7 @@ describe("a replacement", () => {
     await stack.refresh();
     await rejects(
       stack.preview(replaced),
-      /orders: refused: cannot replace a member's server unless all other members are running.*bring orders-3 back first/,
+      /orders: refused: cannot replace a member's server unless all other members are running.*get orders-3 running first/,
     );
   });
 

@@ -37,7 +37,7 @@ describe("shell", () => {
     equal(sh`cat ${"/etc/mysql/my.cnf"} ${["a=b", "10%"]}`, "cat /etc/mysql/my.cnf a=b 10%"));
 
   it("rejects an escape sequence that is invalid in JavaScript", () =>
-    throws(() => sh`sed 's/\(a\)/\1/' ${"file"}`, /a backslash in a shell command must be doubled: sed 's/));
+    throws(() => sh`sed 's/\(a\)/\1/' ${"file"}`, /invalid escape\. Double the backslash in: sed 's/));
 
   it("splits assignments at the first equals sign, and ignores other lines", () => {
     deepEqual(parseKeyValues("a=1\n  b=x=y \nnoise\nc=\n"), { a: "1", b: "x=y", c: "" });

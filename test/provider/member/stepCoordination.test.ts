@@ -45,8 +45,8 @@ describe("coordination between the members of a step", () => {
     );
     await Promise.all([
       rejects(turns[0]!, /it does not start/),
-      rejects(turns[1]!, /^Error: cannot continue with b, because a member before it failed/),
-      rejects(turns[2]!, /^Error: cannot continue with c, because a member before it failed/),
+      rejects(turns[1]!, /^Error: cannot continue with b, because another member failed to rejoin/),
+      rejects(turns[2]!, /^Error: cannot continue with c, because another member failed to rejoin/),
     ]);
     equal(begun, 1);
   });

@@ -82,7 +82,7 @@ describe("an upgrade of a member's packages", () => {
   it("refuses another major version", () =>
     rejects(
       downloadPendingUpgrade(clusterOf({ upgradeTrigger: "today", offered: "5.1.0" }).cluster, member, own),
-      /must run the same major version.*db-1 is offered Cassandra 5\.1\.0, but 5\.0 is required/,
+      /cannot use a major version.*db-1 is offered Cassandra 5\.1\.0, but 5\.0 is required/,
     ));
 
   it("returns an installation failure instead of throwing it, so that the server still starts", async () => {

@@ -331,7 +331,7 @@ describe("diff", () => {
     it("is refused while another member is down, or if two servers would be replaced", async () => {
       const refusal = (missing: string) =>
         new RegExp(
-          `orders: refused: cannot replace a member's server unless all other members are running.*bring ${missing} back first, in a run without \`replace\``,
+          `orders: refused: cannot replace a member's server unless all other members are running.*get ${missing} running first, with a \`pulumi up\` without \`replace\``,
         );
       await rejects(diff("orders", stored(seenAs("synced/2", "synced/2", "whole:9")), again), refusal("orders-3"));
       await rejects(

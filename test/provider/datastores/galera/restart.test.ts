@@ -135,7 +135,7 @@ describe("a restart of a galera member", () => {
       const ends = await Promise.allSettled(step.on.map((name) => handlersByAction.restart(three, member(name), step)));
       const reasons = ends.map((end) => String((end as PromiseRejectedResult).reason)).sort();
       match(reasons[0]!, /MariaDB failed to start on db-[23]/);
-      match(reasons[1]!, /cannot continue with db-[23], because a member before it failed to come back/);
+      match(reasons[1]!, /cannot continue with db-[23], because another member failed to rejoin the cluster/);
       equal(ran.filter((line) => line.includes(start)).length, 1);
     }));
 

@@ -69,7 +69,7 @@ describe("galera steps", () => {
 
     const refused = (observed: string) => ({
       message:
-        `refused: must run the same major version of the database on all members, as set by \`version\`. Seen: db-1 ${observed} MariaDB 1:10.11.19-0+deb12u1, but 11.4 is required. ` +
+        `refused: cannot use a major version of the database other than the cluster's \`version\`. Seen: db-1 ${observed} MariaDB 1:10.11.19-0+deb12u1, but 11.4 is required. ` +
         "Way forward: set `image` to an image whose package sources offer that version. Or set `version` to the version that the image offers. For a new cluster, you can also omit `version`.",
     });
     const missing = "mariadb-server\nmariadb-backup\n";
