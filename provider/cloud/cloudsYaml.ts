@@ -125,8 +125,10 @@ interface YamlSource {
 }
 
 /**
- * Converts a YAML node to a plain value, as the OpenStack plugin does. Scalars become strings. A map is merged into
- * `existing`, which is the value already read for the same key. `path` lists the node's ancestors.
+ * Converts a YAML node to a plain value, as the OpenStack plugin does. Scalars become strings. `path` lists the node's
+ * ancestors.
+ *
+ * If a key appears twice, `existing` is its earlier value. A map's fields are then added to that value.
  */
 function convertNode(node: unknown, source: YamlSource, existing?: Value, path: Node[] = []): Value {
   const { document, yaml } = source;

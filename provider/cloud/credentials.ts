@@ -102,8 +102,8 @@ function buildCredentials(
 /**
  * Returns a clouds.yaml entry's authentication options. Missing options are taken from environment variables.
  *
- * Some options have two variables, such as OS_TENANT_ID and OS_PROJECT_ID. This function prefers the second variable,
- * whereas `authFromSettings` prefers the first.
+ * If an option has two variables and both are set, the later one in `authOptionSources` wins: OS_PROJECT_ID overrides
+ * OS_TENANT_ID. In `authFromSettings`, the earlier one wins.
  */
 const authFromEntry = (auth: AuthOptions, environment: Environment): AuthOptions =>
   Object.fromEntries(
@@ -131,8 +131,8 @@ function authFromSettings(settings: OpenStackProviderSettings, environment: Envi
 }
 
 /**
- * Maps secret provider settings to the environment variables that may supply them instead. The substitution is safe,
- * because these secrets do not determine which user logs in or which cloud is contacted.
+ * The environment variable to read in place of each secret provider setting. Using the variable is safe, because these
+ * secrets do not determine which user logs in or which cloud is contacted.
  */
 const secretVariables: Record<string, string> = {
   password: "OS_PASSWORD",
@@ -142,10 +142,11 @@ const secretVariables: Record<string, string> = {
 };
 
 /**
- * Throws if the login needs an OpenStack provider setting that was withheld because it is secret or unreadable. Logging
- * in without that setting could contact the wrong cloud.
+ * Throws if the login needs an OpenStack provider setting whose value is not available here (`withheld`). Logging in
+ * without that setting could contact the wrong cloud.
  *
- * A login from clouds.yaml does not need the user and project settings, because the OpenStack plugin ignores them then.
+ * The user and project settings are not needed with a clouds.yaml entry. The OpenStack plugin ignores them in that
+ * case.
  */
 function checkWithheldSettings(
   { withheld = [] }: OpenStackProviderSettings,
@@ -182,7 +183,10 @@ function requireIdentityV3(configured: string | undefined, environment: Environm
     );
 }
 
-/** Parses an endpoint type as the OpenStack plugin does. The plugin ignores `interface` in clouds.yaml. */
+/**
+ * Converts an endpoint type, such as `publicURL`, to an endpoint interface. Like the OpenStack plugin, this provider
+ * reads the type only from `endpointType` or OS_ENDPOINT_TYPE, and ignores `interface` in clouds.yaml.
+ */
 function parseInterface(endpointType = "public"): string {
   const [, endpointInterface] = /^(public|internal|admin)(URL)?$/.exec(endpointType) ?? [];
   return (

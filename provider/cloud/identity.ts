@@ -1,7 +1,10 @@
 /** The identity and scope of a login, with the same keys as the `auth` section of clouds.yaml. */
 export type AuthOptions = Record<string, string | undefined>;
 
-/** The body of a Keystone token request. If it has no identity, the existing token is used directly. */
+/**
+ * The body of a Keystone token request. If `identity` is missing, no new token is requested, and the token that the
+ * user configured is used as it is.
+ */
 export interface TokenRequest {
   identity?: object;
   scope?: object;

@@ -26,8 +26,10 @@ export const isServerIdle = ({ status, task }: Server): boolean =>
   task === undefined && ["ACTIVE", "SHUTOFF"].includes(status);
 
 /**
- * The Nova operations that this provider performs itself, one server at a time. Pulumi's OpenStack resources would
- * apply them to all servers at once. Each operation resumes where an interrupted run left off.
+ * A client for the Nova operations that this provider performs itself, such as resize and rebuild. The provider changes
+ * one server at a time, whereas Pulumi's OpenStack resources would change all servers at once.
+ *
+ * Each operation resumes where an interrupted run left off.
  */
 export interface NovaClient {
   server(id: string): Promise<Server>;

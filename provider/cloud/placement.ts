@@ -13,9 +13,9 @@ export interface ServerPlacement {
 const serverGroupOf = (member: string): string => member.replace(/-\d+$/, "");
 
 /**
- * Returns a warning for each server group whose servers are not placed as `locality` or `availabilityZones` requests.
- * This happens if Nova cannot satisfy a soft policy, or after a manual migration. Servers whose host or zone is unknown
- * are ignored.
+ * Returns warnings about servers whose hosts or zones violate the `locality` or `availabilityZones` argument. A
+ * violation can arise if Nova cannot satisfy a soft policy, or if a server was migrated manually. Servers whose host or
+ * zone is unknown are ignored.
  */
 export function findPlacementViolations(
   members: string[],
@@ -47,7 +47,7 @@ export function findPlacementViolations(
   ];
 }
 
-/** The advice appended to each placement warning: replace a server. That helps only if another host has capacity. */
+/** The advice appended to each placement warning. Replacing a server moves it only if another host has capacity. */
 const moveRemedy =
   ". To have one moved, name it in `replace` and run `pulumi up`: Nova chooses anew where its server is";
 

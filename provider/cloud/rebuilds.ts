@@ -7,22 +7,26 @@ import { ImageLookupError, type NovaClient } from "./nova";
 /** The part of the stored state that records the images of a cluster's servers. */
 export type StoredServerImages = Pick<Outputs, "known" | "servers" | "images">;
 
-/** The extra information that `pulumi up` has for deciding whether a server was rebuilt. A refresh lacks it. */
+/** The stored images of a cluster's servers, and the requested image. Only `pulumi up` provides both. */
 export interface RebuildDetectionContext {
-  /** The state exactly as Pulumi stored it, before an interrupted run caused any image to be marked as unknown. */
+  /**
+   * The images exactly as Pulumi stored them. Images that an interrupted run may have changed are not yet marked as
+   * unknown here.
+   */
   stored: StoredServerImages;
   /** The image that the program requests. */
   wanted?: string;
 }
 
 /**
- * Returns the SSH host keys to accept from a server whose key has changed, if a rebuild explains the change. This is
- * needed because an interrupted run cannot store the new host key of a server that it rebuilt. The result is:
- * - undefined if nothing shows that the server was rebuilt;
- * - the keys from the server's console log, if it has any;
- * - otherwise an empty list, which means "trust the first key presented", as after an uninterrupted rebuild.
+ * Returns the SSH host keys to accept from a server that presents an unexpected key. An interrupted run may have
+ * rebuilt the server without storing its new key.
  *
- * The empty list is possible only during `pulumi up`, which passes `change`.
+ * The result is one of:
+ * - undefined, if nothing shows that the server was rebuilt.
+ * - The keys from the server's console log, if it has any.
+ * - An empty list, which means "trust the first key presented". An uninterrupted rebuild does the same if the console
+ *   log has no keys. This result needs `change`, so only `pulumi up` can get it.
  */
 export async function hostKeysAfterRebuild(
   member: Member,

@@ -106,11 +106,11 @@ export class ServerUpdater {
   ) {}
 
   /**
-   * Asks Nova which servers still need a resize or a rebuild.
-   * - A server is not checked if the state already records the desired value, so manual changes are left alone.
-   * - A new server is assumed to be correct if Nova is unavailable.
-   * - The recorded image of an `unreached` member is not updated. A later run needs the old value to detect the rebuild
-   *   and accept the new SSH host keys.
+   * Asks Nova which servers still need a resize or a rebuild, and records the values of those that need none.
+   * - If the state already records the desired value, the server is not checked. Manual changes are thus left alone.
+   * - If a new server cannot be checked, it is assumed to have the desired flavor and image.
+   * - `unreached` lists the members that have no SSH connection. Their recorded image stays as it is, because a later
+   *   run needs the old image to detect the rebuild and accept the new SSH host keys.
    */
   async pending(unreached: string[] = []): Promise<PendingServerChanges> {
     const [resize, rebuild] = await Promise.all([

@@ -13,8 +13,8 @@ export interface OpenStackProviderSettings {
   allowReauth?: boolean | string;
   endpointOverrides?: Record<string, string> | string;
   /**
-   * The names of the provider settings that were left out of this object because they are secrets. The special name
-   * `provider` means that none of the provider's settings can be read.
+   * The names of the settings that were left out of this object because they are secrets. The list is `["provider"]` if
+   * none of the OpenStack provider's settings could be read.
    */
   withheld?: string[];
   /** The remaining login settings, such as `userName`. `authOptionSources` lists them all. */
@@ -24,8 +24,8 @@ export interface OpenStackProviderSettings {
 export type Environment = Record<string, string | undefined>;
 
 /**
- * The alternative sources of each key in the `auth` section of clouds.yaml. Each value lists the OpenStack provider
- * setting first, and then the environment variables.
+ * Maps each key in the `auth` section of clouds.yaml to the equivalent OpenStack provider setting, followed by the
+ * equivalent environment variables.
  */
 export const authOptionSources: Record<string, [string, ...string[]]> = {
   auth_url: ["authUrl", "OS_AUTH_URL"],

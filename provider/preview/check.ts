@@ -36,7 +36,7 @@ export async function checkClusterInputs(
 }
 
 /**
- * Adds the generated inputs to those that the component passed: the root password, the CAs and the plan shown in the
+ * Completes the Cluster resource's inputs with generated values: the root password, the CAs and the plan shown in the
  * preview. Also reports the validation failures that can be found without connecting to the cluster.
  */
 async function completeDocument(
@@ -100,13 +100,16 @@ function refuseReplacement({ owner }: ClusterPlanningInputs): dynamic.CheckResul
 const previousInputs = (olds: RawProperties | undefined): RawProperties | undefined =>
   olds !== undefined && Object.keys(olds).length > 0 ? olds : undefined;
 
-/** Returns each member's pending change of zone or volume type, as far as it is known. */
+/**
+ * Describes, by member name, each move to another zone or volume type that is still needed. Returns no moves if the
+ * members' placements are unknown.
+ */
 const pendingMoves = (places: Record<string, ObservedPlacement> | undefined): Record<string, string> =>
   places === undefined || isUnknown(places) ? {} : describeMisplacedMembers(places);
 
 /**
- * Returns the project, stack and cluster names that the cluster was created with. They stay the same if the project or
- * stack is renamed, because they are written on the members' data volumes to identify their owner.
+ * Returns the project, stack and cluster names that the cluster was created with. These names are written on the
+ * members' data volumes to identify the owner, so renaming the project or stack must not change them.
  */
 const originalOwner = (
   { owner: before }: ClusterPlanningInputs,
@@ -114,8 +117,8 @@ const originalOwner = (
 ): ClusterPlanningInputs["owner"] => (before.cluster === owner.cluster ? before : owner);
 
 /**
- * Returns the CAs that `authorities` names. A CA that the cluster already has is kept. A new CA is taken from the
- * Journal resource if it was saved there, and is generated otherwise.
+ * Returns a CA for each name in the `authorities` argument. A CA that the cluster already has is kept. A new CA comes
+ * from the Journal resource if it was saved there, and is generated otherwise.
  */
 async function resolveAuthorities(
   before: RawProperties | undefined,
@@ -146,8 +149,10 @@ function titledPlan(olds: RawProperties | undefined, news: RawProperties): Input
 }
 
 /**
- * Returns the inputs to compare the new ones against, which are normally the previous inputs. If the user has reverted
- * the change of an interrupted run, returns that run's inputs instead.
+ * Returns the inputs from which the change is planned. These are normally the previous inputs.
+ *
+ * The exception is a revert: a run was interrupted, and the user has since restored the previous arguments. The plan
+ * then starts from the interrupted run's inputs, so that it shows the steps that undo that run.
  */
 function startingPoint(olds: Inputs, news: RawProperties): Inputs {
   const interrupted = interruptedRuns(olds, news).at(-1);

@@ -8,7 +8,7 @@ export interface ClusterRequest {
   members: string[];
   /** The members whose servers are replaced. Their image is checked in advance, before the old server is deleted. */
   replace?: string[];
-  /** The server groups, within which members are placed on different hosts. By default, all members form one group. */
+  /** The members of each Nova server group. By default, all members are in one group. */
   groups?: Record<string, string[]>;
   servers: {
     flavor: string;
@@ -18,7 +18,7 @@ export interface ClusterRequest {
     volumeType?: string;
     availabilityZones?: string[];
     volumeSize: number;
-    /** The volume settings that override the cluster-wide ones because of a member's role, by member name. */
+    /** The volume settings of members whose role needs other settings than the cluster-wide ones, by member name. */
     volumes?: Record<string, VolumeSpec>;
     memberOverrides?: Record<string, { zone?: string; networks?: string[]; flavor?: string }>;
   };

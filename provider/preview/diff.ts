@@ -28,10 +28,12 @@ const mutableWhileStopped = ["state", ...mutableInMaintenance];
 const irrelevantToMembers = ["deletionProtection", "rollout", "resource"];
 
 /**
- * Returns whether an update can be applied without connecting to any member. `keys` lists the changed inputs.
- * - In maintenance, it always can.
- * - After an interrupted run, it never can.
- * - After a failed run, a change of `access` or `cloud` needs a connection, because it may fix the failure.
+ * Returns whether an update can be applied without connecting to any member. `keys` lists the changed inputs. The
+ * first matching rule applies:
+ * 1. A cluster in maintenance needs no connection.
+ * 2. A run that follows an interrupted run needs a connection.
+ * 3. A change needs no connection if it affects only `irrelevantToMembers`, `access` and `cloud`. After a failed run,
+ *    `access` and `cloud` do need one, because changing them may fix the failure.
  */
 export function canUpdateWithoutSsh(olds: Outputs, news: RawProperties, keys: string[]): boolean {
   if (news.maintenance === true) return true;
@@ -41,21 +43,16 @@ export function canUpdateWithoutSsh(olds: Outputs, news: RawProperties, keys: st
 }
 
 /**
- * The clusters that this process has refreshed. Pulumi calls `diff` once after each refresh, and a cluster's value is
- * true until that call.
+ * The clusters that this process has refreshed. Pulumi calls `diff` once after each refresh. A cluster maps to true
+ * while that call is still to come, and to false afterwards.
  */
 const refreshed = new Map<string, boolean>();
 export const markClusterRefreshed = (cluster: string): void => void refreshed.set(cluster, true);
 export const wasClusterRefreshed = (cluster: string): boolean => refreshed.has(cluster);
 
 /**
- * Implements Pulumi's `diff` for the Cluster resource, and prints the planned steps. Pulumi computes the detailed diff
- * of the inputs itself.
- *
- * A refused plan fails a preview. During a refresh, the refusal is only printed.
- *
- * Immutable options are enforced here, because `check` cannot see whether the last run failed. Users must be able to
- * correct an option that made the creation fail.
+ * Implements Pulumi's `diff` for the Cluster resource: prints the planned steps, and throws if the change is refused.
+ * The result lists no changed properties, because Pulumi compares the inputs itself.
  */
 export async function diffCluster(id: string, olds: Outputs, news: RawProperties): Promise<dynamic.DiffResult> {
   const isAfterRefresh = refreshed.get(id) === true;
@@ -63,10 +60,13 @@ export async function diffCluster(id: string, olds: Outputs, news: RawProperties
   if (hasUnknownMembers(news)) return {};
   const cluster = olds.owner.cluster;
   const keys = changedProperties(olds, news);
+  // Immutable options are enforced here, because `check` cannot see whether the last run failed. After a failed
+  // creation, users must be able to correct the option that caused the failure.
   const forbidden = checkForbiddenChange(olds, news, keys);
   if (forbidden) throwWithoutStackTrace(forbidden);
   const { lines, refused } = previewPlan(olds, news as ClusterPlanningInputs);
   const skipsMembers = canUpdateWithoutSsh(olds, news, keys);
+  // A refused plan must not fail a refresh, so the refusal is then only printed.
   if (refused && !isAfterRefresh && !skipsMembers) throwWithoutStackTrace(formatPlanRefusal(cluster, refused));
   const steps = skipsMembers && !refused ? lines.map((line) => `deferred to the next run: ${line}`) : lines;
   printPreviewLines(olds, [
@@ -87,7 +87,11 @@ export async function diffCluster(id: string, olds: Outputs, news: RawProperties
 export const statusRequiresUpdate = ({ status, state }: Outputs): boolean =>
   status === "failed" || (status === "unreachable" && state !== "stopped");
 
-/** Forces or suppresses an update where Pulumi's comparison of the inputs would be wrong. Otherwise returns `{}`. */
+/**
+ * Overrides Pulumi's decision whether to update the cluster. Returns `{}` to leave the decision to Pulumi.
+ * - Forces an update if the cluster has work to do, even though no input changed.
+ * - Suppresses the update if only the OpenStack login changed.
+ */
 function diffOverride(
   olds: Outputs,
   news: RawProperties,

@@ -44,8 +44,8 @@ export async function checkChangeBeforeProvisioning(
 }
 
 /**
- * Refuses to replace another member directly after an interrupted run. The state of the cluster is unknown then, and
- * Pulumi would delete the member's server before that state could be checked.
+ * Refuses to add a member to `replace` directly after an interrupted run. That run left the cluster in an unknown
+ * state, and Pulumi would delete the member's server before the provider could observe the cluster.
  */
 function checkReplaceAfterInterruption(
   olds: Outputs,
@@ -62,11 +62,13 @@ function checkReplaceAfterInterruption(
 }
 
 /**
- * Refuses to remove members that an interrupted run may have added and moved data to. This applies only to stacks from
- * older releases, which had no Journal resource. The cluster's state does not list such members, and no MemberGuard
- * resource blocks their deletion.
+ * Refuses to remove members that may hold data although the cluster's state does not list them. An interrupted run can
+ * add such members.
  *
- * `registered` is the request of the last run that started.
+ * Only stacks from older releases need this check. They have no Journal resource to record the interrupted run, and no
+ * MemberGuard resources to block the deletion of these members' servers.
+ *
+ * `registered` is what the previous run requested, and `request` is what this run requests.
  */
 export function checkRemovalAfterInterruptedAdd(
   before: PreviousStackState,
@@ -88,7 +90,7 @@ export function checkRemovalAfterInterruptedAdd(
   );
 }
 
-/** Returns an error message if planning the change from the member statuses in Pulumi's state is refused. */
+/** Plans the change from the member statuses stored in Pulumi's state. Returns the planner's refusal, if any. */
 function checkAgainstStoredState(olds: Outputs, news: RawProperties, keys: string[]): string | undefined {
   // A member may have recovered since the state was stored, so never block a run that only resumes or repairs.
   if (keys.length === 0 || canUpdateWithoutSsh(olds, news, keys)) return undefined;

@@ -17,11 +17,13 @@ interface JournalInputs {
 }
 
 /**
- * Implements Pulumi's `check` for the Journal resource, which records each update of a cluster before it starts. Adds
- * an entry if this run has work to do, and drops the entries of runs whose result Pulumi has stored.
+ * Implements Pulumi's `check` for the Journal resource, which records each update of a cluster before it starts.
  *
- * Every change of arguments raises the journal's revision, including a revert. This relies only on the journal's own
- * previous inputs. The stack's previous state (`before`) is missing in some previews, and no entry is dropped then.
+ * If this run has work to do, it gets a new entry and a higher revision. Any change of arguments counts as work, even a
+ * revert. The entries of runs whose result Pulumi has stored are dropped.
+ *
+ * Some previews cannot read the stack's previous state (`before`). They drop no entries, but they still detect changed
+ * arguments, by comparing them with the journal's own previous inputs.
  */
 export async function checkJournalInputs(
   olds: Partial<Journal> | undefined,
@@ -89,9 +91,9 @@ export const updateJournalResource = async (
   inputs: RawProperties,
 ): Promise<dynamic.UpdateResult> => ({ outs: inputs });
 
-/** The data of the Journal resource, which records interrupted runs, as passed to the Cluster resource. */
+/** The journal data that the Cluster resource receives. It tells the cluster which earlier runs were interrupted. */
 export interface JournalPassedToCluster extends Partial<Journal> {
-  /** The journal revision of the last run whose result is stored in the cluster's state. */
+  /** The revision stored in the cluster's state: that of the last run that returned a result to Pulumi. */
   returned?: number;
   /** Whether the stack's last state is known to contain the cluster. */
   clusterExists?: boolean;

@@ -3,8 +3,10 @@ import { datastoreByName } from "../datastores";
 import type { MemoryRequirement } from "../guest/machine";
 
 /**
- * Returns the memory required by the member that needs the least. For a new cluster, this includes any headroom that
- * the datastore specifies. Returns undefined if the options are invalid or still unknown.
+ * Returns the smallest of the members' memory requirements. A flavor with less memory is too small for every member.
+ * For a new cluster, the requirement includes the spare memory that the datastore asks for (`room`).
+ *
+ * Returns undefined if the options are invalid or still unknown.
  */
 export function minimumMemory(
   { datastore, options: rawOptions }: RawProperties,

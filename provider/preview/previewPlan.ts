@@ -18,11 +18,11 @@ export function previewPlan(olds: StoredCluster, news: ClusterPlanningInputs): P
 }
 
 /**
- * Plans a change on the assumption that members stored as unresponsive have since recovered. This is safe, because the
- * update checks them again and refuses if they still do not respond.
+ * Plans a change on the assumption that members stored as unresponsive have since recovered. The assumption is safe,
+ * because the update observes them again and refuses to continue if they still do not respond.
  *
- * Returns undefined if no member was unresponsive. Also returns undefined if `replace` would make Pulumi delete a
- * server before that check.
+ * Returns undefined if no member was unresponsive. Also returns undefined if a server is being replaced, because Pulumi
+ * deletes that server before the update can observe the members.
  */
 function planAssumingRecovery(olds: StoredCluster, news: ClusterPlanningInputs): PreviewPlan | undefined {
   const statuses = Object.entries(storedStatusesOf(olds));
@@ -44,12 +44,13 @@ const replacesServer = ({ known }: StoredCluster, news: ClusterPlanningInputs): 
   membersWithNewServer(known, news).some((name) => news.replace?.includes(name));
 
 /**
- * Estimates the plan after an interrupted run. The members may be anywhere between the stored state and that run's
- * desired state, so a plan is made from each of the two. The preview prefers the plan from that run's desired state,
- * unless it is empty or refused.
+ * Estimates the plan after an interrupted run. It is unknown how far that run got, so two plans are made:
+ * - `fromGoal` assumes that the interrupted run completed its work. The preview shows this plan if it has steps.
+ * - `fromState` assumes that the interrupted run changed nothing. The preview falls back to this plan.
  *
- * Both plans are guesses, so a refusal does not fail the preview. The update decides after observing the members. The
- * exception is a change that uses `replace`, because Pulumi deletes that server before the update begins.
+ * Both plans are guesses, so a refusal does not fail the preview. The update decides after observing the members. A
+ * refusal of `fromState` does fail the preview if a server is being replaced, because Pulumi deletes that server before
+ * the update begins.
  */
 function estimateAfterInterruption(
   runs: RunArguments[],

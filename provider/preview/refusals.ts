@@ -146,8 +146,8 @@ async function checkUnsupportedChanges(olds: RawProperties, news: RawProperties)
 }
 
 /**
- * Rejects a change of availability zones or volume types unless it also adds a member to `replace`. Only a replacement
- * moves a member to another zone or volume type, so the change alone would have no effect.
+ * Rejects a change of availability zones or volume types if no member is newly listed in `replace`. A member moves only
+ * when its server is replaced, so the change alone would have no effect.
  */
 export function checkPlacementChange(
   olds: RawProperties,

@@ -25,12 +25,12 @@ interface RequirementsInputs extends ClusterRequest {
 }
 
 /**
- * Implements Pulumi's `check` for the Requirements resource, which validates a request before any cloud resource is
- * created. It covers added members, replaced members and the inputs of a new cluster. The Cluster resource would check
- * those inputs only after all servers exist.
+ * Implements Pulumi's `check` for the Requirements resource, which validates a cluster's arguments before any cloud
+ * resource is created. The Cluster resource would find the same errors only after all servers exist.
  *
- * What an earlier run accepted is not checked again. For example, a cluster keeps working after its image is deleted,
- * and servers that an interrupted run created need no further quota.
+ * The checks cover new clusters, added members and replaced members. They skip anything that passed in an earlier run.
+ * For example, a cluster keeps working after its image is deleted, and servers that an interrupted run created need no
+ * further quota.
  */
 export async function checkRequirementsInputs(
   olds: Partial<ClusterRequest> | undefined,
@@ -57,7 +57,7 @@ const refusalResult = (request: ClusterRequest, reason: string): dynamic.CheckRe
   failures: [{ property: "", reason }],
 });
 
-/** Refuses to rename a component that contains a cluster, because the cluster would be renamed too. */
+/** Refuses a change of the cluster's name. Renaming a parent component of the cluster can cause such a change. */
 const checkComponentRename = (
   olds: Partial<ClusterRequest> | undefined,
   { cluster }: ClusterRequest,
@@ -137,10 +137,10 @@ export const updateRequirementsResource = async (
  * Rejects changes to arguments that take effect only when a server or volume is created. Existing servers and volumes
  * would silently ignore such a change.
  *
- * The Cluster resource cannot catch every case, because an interrupted run may have created servers that it does not
- * know about. This check cannot tell which servers exist either, so it assumes that all previously requested ones do.
+ * Every server that the previous run requested is assumed to exist. The Cluster resource checks only the servers in its
+ * state, so it would miss those that an interrupted run created.
  *
- * If `isRunning` is true, the error message does not suggest destroying anything.
+ * `isRunning` means that the cluster is in service. The error message then does not suggest destroying it.
  */
 function checkIgnoredChanges(
   olds: Partial<ClusterRequest> | undefined,
@@ -179,8 +179,8 @@ const lastRunSucceededWith = (before: PreviousStackState | undefined, members: s
 };
 
 /**
- * Rejects a new volume type for a member that `replace` already listed in the previous run. Pulumi would not replace
- * the server a second time, so it would swap the volume of a running server.
+ * Rejects a new volume type for a member that has stayed in `replace` since the previous run. Pulumi would not replace
+ * that member's server again. It would replace only the volume, while the server is running.
  */
 function checkVolumeTypeChange(
   olds: Partial<ClusterRequest> | undefined,

@@ -88,12 +88,11 @@ const knownOptions = ({ datastore, options }: ClusterPlanningInputs): unknown =>
   hasUnknown(options) ? undefined : optionsWithDefaults(datastoreByName(datastore).options.schema, options);
 
 /**
- * Plans a change, taking into account the `forget` argument, which lists members that may be permanently lost.
- *
- * The first attempt uses the stored statuses of those members. If that plan is refused, they are assumed to be lost.
- *
- * A listed member that was unreachable when last observed may be lost or may return. If losing it needs extra steps,
- * the plan shows that case first. It then adds the steps that apply only if the member returns.
+ * Plans a change that may remove members listed in the `forget` argument. Such members may be permanently lost.
+ * - The plan normally uses their stored statuses.
+ * - If that plan is refused, the change is planned again with these members treated as lost.
+ * - A member that was last observed as unreachable may be lost, or may come back. If its loss needs extra steps, the
+ *   preview first lists the steps for the loss, and then those that apply only if the member comes back.
  */
 function planWithForgottenMembers(change: Change): PreviewPlan {
   const { olds, news, was, wanted } = change;
@@ -211,8 +210,8 @@ function statusesAfterVolumeLoss(
 }
 
 /**
- * Plans a change. With `rollout.canary`, only one member is updated first. The plan then has only that member's steps,
- * and a line that names the members left for the next run.
+ * Plans a change, honouring `rollout.canary`. A canary run updates only one member. Its plan lists that member's steps,
+ * and names the members that the next run updates.
  */
 function planWithCanary({ olds, news, wanted, replace }: Change, observed: Record<string, MemberStatus>): PreviewPlan {
   const datastore = datastoreByName(news.datastore);

@@ -38,11 +38,12 @@ export function acceptRebuiltHostKeys(
 }
 
 /**
- * Creates the SSH connections to a cluster's members (`guests`), and the context that datastore code works with
- * (`cluster`). Each connection opens on first use, and the caller must close them all.
+ * Prepares SSH access to a cluster's members. Returns:
+ * - `guests`: the SSH connections. Each one opens on first use, and the caller must close them all.
+ * - `cluster`: the context to pass to the datastore's code.
  *
- * `source` is the stored state for a refresh or a CLI command. For `pulumi up` it is the new inputs, and the caller
- * must then call `acceptRebuiltHostKeys` itself.
+ * A refresh or a CLI command passes the stored outputs as `source`. `pulumi up` passes the new inputs, which do not
+ * record the servers' images, so it must also call `acceptRebuiltHostKeys`.
  */
 export function connectToCluster(
   source: Inputs | Outputs,

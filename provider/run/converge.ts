@@ -17,8 +17,8 @@ import { createClusterUpdateRun, type ClusterUpdateRun } from "./run";
 import { logVolumesOfRemovedMembers } from "./volumes";
 
 /**
- * Brings a cluster to its desired state. This implements both Pulumi's `create` and `update`. It always observes the
- * members first, because an interrupted `create` may have set some up without storing any state.
+ * Brings a cluster to its desired state. This implements both Pulumi's `create` and `update`. Even `create` observes
+ * the members first, because an interrupted run may have configured some members without storing any state.
  */
 export async function convergeCluster(
   raw: RawProperties,

@@ -55,8 +55,9 @@ function validStoredStatuses({ news, leaving }: ClusterUpdateRun, olds: Outputs)
 
 /**
  * Checks, after a failed run, whether every member still runs with the previous datastore options. If so, returns those
- * options and the members' statuses, for storing in the state. Storing the new options instead would make the next
- * preview plan to undo a change that no member received.
+ * options and the members' statuses, to be stored in the state.
+ *
+ * If the state held the new options, reverting them would make the preview list steps that no member needs.
  */
 async function observeWithPreviousOptions(
   datastore: AnyDatastore,

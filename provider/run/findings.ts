@@ -42,7 +42,8 @@ export function collectPreflightFindings(machines: PreflightHost[]): PreflightFi
 }
 
 /**
- * Checks whether a failed preflight check on this host may stop the run. Only a new host without data may stop it. A
- * host that an earlier run started to set up never does, because the failing step reports the cause.
+ * Checks whether a preflight problem on this host can be an error, which stops the run. This is true only for a new
+ * host without data, and only until a run has started to set it up. After that, the problem is a warning, and the step
+ * that fails reports the cause.
  */
 const canBlockRun = ({ newcomer, sight: status }: PreflightHost): boolean => newcomer === "error" && !status.begun;

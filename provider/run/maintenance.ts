@@ -6,9 +6,10 @@ import { membersBeingRemoved } from "../planning/spec";
 import { loginTimeoutSeconds, connectToCluster } from "./connect";
 
 /**
- * Turns off a cluster's automatic recovery when the cluster enters maintenance. Pausing one member is enough, because a
- * recovery needs every member. If no member is reachable, this only logs a warning, because maintenance must be
- * possible while the cluster is down.
+ * Pauses the members' automatic recovery from outages when the cluster enters maintenance.
+ *
+ * Reaching one member is enough, because a recovery needs the cooperation of every member. If no member is reachable,
+ * this only logs a warning, because maintenance must be possible while the cluster is down.
  */
 export async function pauseAutomaticRecovery(state: Outputs): Promise<void> {
   const { pauseRecovery: pause } = datastoreByName(state.datastore).actions;

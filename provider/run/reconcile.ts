@@ -87,11 +87,11 @@ export async function reconcileCluster<O, S extends MemberStatus, Action extends
 }
 
 /**
- * Approves the `clean` step, which moves old data aside, for new members that reuse the volume of a removed member. The
- * cluster no longer needs that data.
+ * Adds approval for the `clean` step on new members that reuse the volume of a removed member. That step moves the
+ * volume's old data aside, which the cluster no longer needs.
  *
- * The preview cannot list this step, because it cannot know that such a volume will be reused. That happens, for
- * example, if a run was killed while Pulumi was deleting the removed member's resources.
+ * A volume can be left over if a run was killed while Pulumi was deleting the removed member's resources. The preview
+ * cannot know what the volume contains, so it cannot list the step.
  */
 function withReturningMembers(approved: ApprovedPlan, observed: Record<string, MemberStatus>): ApprovedPlan {
   const left = memberNamesWhere(Object.entries(observed), (status) => status.is === "down" && status.left);

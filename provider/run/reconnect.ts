@@ -32,8 +32,7 @@ export class SshReconnector {
   /**
    * Calls `attempt`. If it fails while an SSH connection is down, reconnects and calls it again.
    *
-   * The decision to retry depends on the state of the connections, not on the error. A step may wrap a connection
-   * error, or misreport it as a database that is down.
+   * The type of the error is ignored, because a step may wrap a connection error or misreport it as a database outage.
    */
   async retry<Result>(attempt: () => Promise<Result>, heldLease?: HeldLeases): Promise<Result> {
     for (;;) {
@@ -90,7 +89,7 @@ export class SshReconnector {
       // The canary may have been chosen from an observation that the dropped connection made inaccurate.
       if (!hasActed) rollout = {};
       let hasEnded = false;
-      // A failed step can leave work of its own running, which must not get the new connections.
+      // A failed step can leave asynchronous work running. That work must not use the new connections.
       const guest: RunContext["guest"] = (name) =>
         hasEnded
           ? Promise.reject(new Error(`cannot connect to ${name} from a step that has already ended`))
@@ -105,8 +104,9 @@ export class SshReconnector {
   }
 
   /**
-   * Wraps a datastore so that planning, or starting a step, throws while an SSH connection is down. Without its
-   * connection, a healthy member would appear unreachable or unresponsive, and the run's lock on it could expire.
+   * Wraps a datastore so that it throws instead of planning or starting a step while an SSH connection is down. A
+   * healthy member whose connection has dropped would look unreachable or unresponsive. The run's lease on that member
+   * could also expire.
    */
   private withConnectionChecks(datastore: AnyDatastore, onStep: () => void): AnyDatastore {
     const requireConnections = () => {

@@ -5,9 +5,10 @@ import { parallelSteps, type Step } from "../planning/step";
 export const defaultCaNames = ["1"];
 
 /**
- * Returns an error message if a change to the list of CAs is too large for one `pulumi up`. The first CA in the list
- * signs the certificates. Members and clients must already trust a CA before it starts signing, and the current signer
- * cannot be removed in the run that replaces it.
+ * Returns an error message if a change to the list of CAs must be split across several runs of `pulumi up`. The first
+ * CA in the list signs the certificates. Two rules apply:
+ * - A CA must be trusted by members and clients before it starts signing, so a new CA cannot be listed first.
+ * - A CA must stop signing before it is removed, so the current signer cannot be removed.
  */
 export function checkCaListChange(previous: string[], desired: string[]): string | undefined {
   const [[currentSigner], [signer]] = [previous as [string], desired as [string]];
@@ -23,7 +24,7 @@ export function checkCaListChange(previous: string[], desired: string[]): string
 export interface CertificateStatus {
   /** The names of the CAs that the member trusts. The first one signed the member's own certificate. */
   authorities?: string[];
-  /** Set if the files changed and the server may not have reloaded them, because a run was interrupted. */
+  /** Set if the database may not have reloaded its changed certificate files, because a run was interrupted. */
   unloaded?: true;
   /**
    * Set if the running database still trusts a CA that was removed from its files. Only a restart clears that trust.
@@ -34,8 +35,10 @@ export interface CertificateStatus {
 type Statuses = [name: string, status: object & CertificateStatus & { is: string; hasHadData?: boolean }][];
 
 /**
- * Returns the name under which an orphaned CA is reported. A CA is orphaned if a run installed it on members, but was
- * interrupted before saving it in Pulumi's state. Its private key is lost, and it has signed nothing.
+ * Returns the name to use for an orphaned CA, which tells it apart from the desired CA of the same name.
+ *
+ * A CA is orphaned if a run installed it on members, but was interrupted before saving it in Pulumi's state. Its
+ * private key is lost, and it has signed nothing.
  */
 export const nameForOrphanedCa = (name: string): string => `${name} of another run`;
 
@@ -62,9 +65,10 @@ type CertifiedMember = CertificateStatus & { name: string; authorities: string[]
  * 2. All members get a certificate from the new CA.
  * 3. All members drop the old CAs. This step also writes the rest of the configuration.
  *
- * A cluster whose creation has not finished has no clients, so it needs only the last step.
+ * A cluster that is still being created has no clients, so it needs only step 3.
  *
- * `settings` describes the changed settings for the plan. `evidence` describes the members' state for error messages.
+ * `settings` is the plan's note about the changed settings. `evidence` is a summary of the members' statuses, which is
+ * quoted if the change is refused.
  */
 export function planConfigureSteps(
   desired: string[],

@@ -30,8 +30,9 @@ export const splitCertificates = (text: string): string[] =>
 export const isSameCertificate = (one: string, other: string): boolean => one.trim() === other.trim();
 
 /**
- * Reads a CA's name from its certificate subject, for a CA that is on a member but not in Pulumi's state. If a desired
- * CA has the same name, this CA was left by an interrupted run, and gets a distinct name from `nameForOrphanedCa`.
+ * Returns the name of a CA that a member trusts but Pulumi's state lacks. The name comes from the certificate's
+ * subject. If `names` already contains it, the CA is left over from an interrupted run, and is renamed with
+ * `nameForOrphanedCa`.
  */
 function nameFromSubject(pem: string, names: string[]): string {
   const [, name = "1"] = /^CN=\S+ authority(?: (\S+))?$/m.exec(new X509Certificate(pem).subject) ?? [];

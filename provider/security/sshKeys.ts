@@ -71,7 +71,7 @@ export const isSshKeyChanging = (
 /** Returns the plan line for the `admit` step, which authorizes a new SSH key before all other steps. */
 export const describeAuthorizeKeyStep = (members: string[]): string => `admit ${members.join(" ")} (new key)`;
 /**
- * Returns the plan line for the `dismiss` step, which revokes the previous SSH key. That step comes last, so that both
- * keys work after an interrupted run.
+ * Returns the plan line for the `dismiss` step, which revokes the previous SSH key. That step comes last, so that the
+ * previous key still works if the run is interrupted.
  */
 export const describeRevokeKeyStep = (members: string[]): string => `dismiss ${members.join(" ")} (previous key)`;
