@@ -17,7 +17,10 @@ export const runStatement = (clusters: Outputs[], member: string, args: string[]
 /** Example commands for the datastores whose clients cannot read statements from standard input. */
 const exampleCommands: Record<string, string> = { redis: "CLUSTER NODES", mongodb: "'db.hello()'" };
 
-/** Streams statements of any length, such as a dump, into a member's database, and writes its output to `to`. */
+/**
+ * Streams SQL or other statements of any length, such as a dump, into a member's database. The statements are read from
+ * the stream `from`, and the database's output is written to the stream `to`.
+ */
 export async function streamStatements(
   clusters: Outputs[],
   member: string,
@@ -45,7 +48,7 @@ async function* prepend(text: string, input: AsyncGenerator<Buffer>): AsyncGener
   yield* input;
 }
 
-/** Runs an action while holding the lease (an expiring lock) on a member, so that no `pulumi up` interferes. */
+/** Locks a member while an action runs, so that no `pulumi up` interferes. The lock is a lease, so it can expire. */
 async function withMemberLease<Result>(
   clusters: Outputs[],
   member: string,

@@ -54,8 +54,8 @@ export async function readClusters(where: StackLocation, clusterName?: string): 
 }
 
 /**
- * Updates a cluster's state with the runs of `pulumi up` that were killed or are still in progress. Such runs may have
- * added members, or changed SSH keys, flavors and images.
+ * Returns a cluster's state, including what unfinished runs of `pulumi up` may have changed: members, SSH keys, flavors
+ * and images. A run is unfinished if it was killed or is still in progress.
  */
 function withUnfinishedRuns(state: Outputs, journal: Journal): Outputs {
   const runs = interruptedRuns(state, { unfinished: allJournalEntries(journal) });
@@ -108,7 +108,7 @@ async function exportResources(where: StackLocation): Promise<Resource[]> {
   return parseJson<{ deployment?: { resources?: Resource[] } }>(stdout).deployment?.resources ?? [];
 }
 
-/** Hints to append to Pulumi's error messages, which do not mention this program's options. */
+/** Hints to append to Pulumi's error messages. Pulumi's own text does not mention this program's options. */
 const errorHints: [says: RegExp, way: string][] = [
   [/no stack selected/, ", or name one with --stack"],
   [/no stack named/, "; `pulumi stack ls` lists the available stacks"],
@@ -124,7 +124,7 @@ function describeExportFailure({ code, stderr = "" }: { code?: unknown; stderr?:
   return `pulumi stack export: ${cause}${hint}`;
 }
 
-/** Pulumi's magic strings for a secret in the state: the signature key, and its value for secrets. */
+/** Pulumi's magic strings. The exported state holds each secret as `{ [signature]: secret, plaintext }`. */
 const [signature, secret] = ["4dabf18193072939515e22adb298388d", "1b47061264138c4ac30d75fd1eb44270"];
 
 /** Returns a state value with every secret, at any depth, replaced by its plaintext. */

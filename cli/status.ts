@@ -45,7 +45,7 @@ export interface MemberStatus {
   leaving: boolean;
   role: string;
   state: string;
-  /** The replication lag, as text in `words` and as numbers in the datastore's own units. */
+  /** The replication lag. `words` is the text to display, and the other keys hold it in the datastore's own units. */
   lag: ({ words: string } & Record<string, number | string>) | null;
   /** The usage of the data volume, in bytes. */
   disk: Disk | null;

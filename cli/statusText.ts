@@ -4,7 +4,7 @@ import { formatTable } from "./table";
 
 type Style = Parameters<typeof styleText>[0];
 
-/** Replaces control characters with spaces, so that the terminal does not interpret those in a member's output. */
+/** Replaces control characters with spaces, so that a member's output cannot send escape codes to the terminal. */
 export const stripControlCharacters = (value: string): string => value.replace(/\p{Cc}+/gu, " ");
 
 /** Formats a cluster's status for the terminal: a table of members, then each problem with its suggested command. */

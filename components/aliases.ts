@@ -22,8 +22,9 @@ const inheritParentAliases: pulumi.ResourceTransformation = ({ type, name, props
  * Returns component options that pass the component's aliases on to its children. A component that moves to another
  * parent then keeps its servers and volumes.
  *
- * The Pulumi engine normally passes aliases on itself. It stops doing so once the state has the component's new URN,
- * which happens even in a run that is refused for a missing alias.
+ * The Pulumi engine does this too, but only until the state has the component's new URN. That is not enough: if the
+ * user forgets the alias, the run is refused but still saves the new URN. The engine would then not pass on the alias
+ * that the user adds afterwards.
  */
 export const withInheritedAliases = (opts: pulumi.ComponentResourceOptions = {}): pulumi.ComponentResourceOptions => ({
   ...opts,

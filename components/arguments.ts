@@ -178,8 +178,8 @@ export interface RolloutArgs {
    *
    * - Galera needs 7 members for a value of 2, and 9 members for a value of 3. Its members stop in parallel but rejoin
    *   one at a time, so that only one state transfer runs at once.
-   * - Redis takes down at most one member of each shard. Without replicas, it needs 7 shards for a value of 2, and 9
-   *   shards for a value of 3.
+   * - Redis takes down at most one member of each shard. If the shards have no replicas, the cluster needs 7 shards for
+   *   a value of 2, and 9 shards for a value of 3.
    *
    * @default `1`
    */
@@ -210,8 +210,8 @@ export interface BasicClusterArgs {
    * Availability zones to which the members are assigned round-robin. Cassandra's zones cannot change.
    *
    * Changing the zones does not move existing members by itself. To move a member, list it in `replace`, one member per
-   * `pulumi up`. The update that changes the zones must already list one member. Each preview shows which members still
-   * have to move.
+   * `pulumi up`. List the first member in the same update that changes the zones, or that update is refused. Each
+   * preview shows which members still have to move.
    *
    * @default Nova chooses the zones.
    */
@@ -238,8 +238,8 @@ export interface BasicClusterArgs {
    */
   memberOverrides?: Record<string, MemberOverrideArgs>;
   /**
-   * Names of members to remove. Keep the names in the list permanently. If you also reduce the cluster's size, these
-   * are the members that are removed. If the size stays the same, new members take their place.
+   * Names of members to remove. Keep the names in the list permanently. To shrink the cluster by these members, also
+   * reduce its size. If the size stays the same, new members take their place.
    *
    * @default `[]`, so the members with the highest numbers are removed when the cluster shrinks.
    */
@@ -251,7 +251,8 @@ export interface BasicClusterArgs {
    * The member keeps its volume, unless `volume.type` asks for another type. In that case it gets a new volume and
    * copies its data from the other members. `volume.keep` determines whether the previous volume is kept.
    *
-   * The old server is stopped first, and Nova powers it off if that takes too long. Replacement is therefore refused:
+   * The old server is stopped first, and Nova powers it off if that takes too long. The cluster must be able to survive
+   * that, so replacement is refused:
    * - if the other members would have no majority;
    * - for the only member of a shard;
    * - for the primary of a Redis shard. To promote a replica first, change `restartTrigger`.
@@ -264,8 +265,8 @@ export interface BasicClusterArgs {
   replace?: string[];
   /**
    * Names of permanently unreachable members, to be removed without their cooperation. List only members that you are
-   * also removing from the cluster, for example with `without`. The cluster must already be running without them. A
-   * member that still responds is removed in the normal way. Vertica cannot remove an unreachable node.
+   * also removing from the cluster, for example with `without`. The remaining members must be running as a cluster. A
+   * listed member that still responds is removed in the normal way. Vertica cannot remove an unreachable node.
    *
    * @default `[]`
    */
@@ -302,8 +303,8 @@ export interface BasicClusterArgs {
    * Name of the `clouds.yaml` entry with which this package logs in to Nova. The package calls Nova directly to change
    * the `flavor`, the `image` or the SSH key, because Pulumi's OpenStack resources would change all servers at once.
    *
-   * Secrets are never copied from the OpenStack provider. If they are not in `clouds.yaml`, set `OS_PASSWORD` or the
-   * variable for your kind of login.
+   * The package never copies passwords or tokens from the OpenStack provider's settings. Put them in `clouds.yaml`, or
+   * set `OS_PASSWORD` or the variable for your kind of login.
    *
    * @default The login settings of the OpenStack provider that manages the servers. These are the arguments of an
    * explicit provider, or else the stack's configuration. Missing values come from `OS_CLOUD`, `OS_AUTH_URL` and the
@@ -317,7 +318,7 @@ export interface BasicClusterArgs {
    *
    * Galera stops one member at a time. Redis stops its replicas and then its primaries, MongoDB stops one role at a
    * time, and Cassandra and Vertica stop all members together. A running cluster can be stopped only while all its
-   * members are healthy. A cluster that is already down is kept down.
+   * members are healthy. A cluster whose members are all down can be set to `"stopped"` too.
    *
    * While the cluster is stopped, only `deletionProtection`, `access`, `rollout`, `cloud` and `maintenance` can change.
    * The update that starts it may include other changes.
@@ -327,7 +328,8 @@ export interface BasicClusterArgs {
   state?: State;
   /**
    * Maintenance mode, in which the package changes nothing on the servers, so that people can work on them. A change
-   * that would affect the servers is refused. A refresh starts nothing, and Galera's automatic recovery is paused.
+   * that would affect the servers is refused. `pulumi refresh` only reads the members' state, and starts no recovery of
+   * their data. Galera's automatic recovery is paused.
    *
    * @default `false`
    */

@@ -85,12 +85,9 @@ export class CassandraCluster extends pulumi.ComponentResource {
   declare readonly dataCenter: pulumi.Output<string>;
   /** Current password of the superuser `admin`, whether given or generated. Secret. */
   declare readonly password: pulumi.Output<string>;
-  /**
-   * Certificates of all trusted certificate authorities in PEM form, the signing one first. Clients use them to verify
-   * the members.
-   */
+  /** PEM bundle of the trusted CA certificates, with which clients verify the members. The signing CA comes first. */
   declare readonly caCertificate: pulumi.Output<string>;
-  /** The plan of the last change. The only key is a summary of the change, and its value lists the steps in order. */
+  /** The plan of the last change, in the form `{ "summary of the change": ["step 1", "step 2"] }`. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
   /**
    * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs

@@ -144,8 +144,9 @@ const specifiesZone = ({ availabilityZones, memberOverrides = {} }: ClusterArgs)
 /**
  * Returns the id of a network that is given by name or id.
  *
- * If the lookup fails, the name is returned unchanged. That is safe, because the requirement checks have then already
- * refused any new member. For an existing member, creating a port fails with a cloud error that shows the name.
+ * If the lookup fails, the name is returned in place of the id. No port is created on a wrong network as a result:
+ * - For a new member, the `Requirements` resource has already refused the missing network.
+ * - For an existing member, Neutron rejects a new port with an error that shows the name.
  */
 export async function resolveNetworkId(network: string, parent: pulumi.Resource): Promise<string> {
   if (isUuid(network)) return network;
@@ -174,7 +175,7 @@ const lookUpNetwork = (network: string, lookup: CachedLookup) =>
 const byNameOrId = (network: string) => (isUuid(network) ? { networkId: network } : { name: network });
 const isUuid = (network: string): boolean => /^[0-9a-f]{8}-?([0-9a-f]{4}-?){3}[0-9a-f]{12}$/.test(network);
 
-/** Returns the project's quotas and the available volume types. The types are derived from their per-type quotas. */
+/** Returns the project's quotas and the volume types. The types are read from Cinder's `volumes_TYPE` quota names. */
 async function lookUpQuotas(lookup: CachedLookup): Promise<Pick<CloudFacts, "quotas" | "volumeTypes">> {
   const lookUpForProject = <T>(
     cacheKey: string,
@@ -225,8 +226,8 @@ const uniqueMatch = <T>(fact: T | "none" | "several" | undefined): T | undefined
   fact === "none" || fact === "several" ? undefined : fact;
 
 /**
- * Cached lookups, so that a program with many clusters makes each lookup once per OpenStack provider. The cache lasts
- * for one run, because the next run may use a different cloud.
+ * Caches of cloud lookups, one for each OpenStack provider, so that the clusters of a program share their lookups. A
+ * cache lasts for one run only, because the next run may use a different cloud.
  */
 const lookupCaches = new WeakMap<object, Map<string, Promise<unknown>>>();
 

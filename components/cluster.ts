@@ -17,9 +17,10 @@ export const markCommonArgsAsSecret = <Args extends CommonArgs>(args: Args): Arg
 });
 
 /**
- * Registers a cluster's servers, ports and volumes, and the `Cluster` resource that sets up the database. Returns the
- * outputs that all cluster types have, plus the values from which each type builds its own outputs. One of those is
- * `urlOf`, which builds connection strings from the endpoints and the password.
+ * Registers a cluster's servers, ports and volumes, and the `Cluster` resource that sets up the database.
+ *
+ * In the result, `outputs` holds the outputs that all cluster types have. Each type builds its other outputs from the
+ * remaining fields. For example, `urlOf` builds connection strings from the endpoints and the password.
  */
 export function createCluster(spec: ClusterSpec) {
   const { component, name, places, port } = spec;

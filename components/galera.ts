@@ -19,8 +19,8 @@ export const GaleraVendor = {
 export type GaleraVendor = (typeof GaleraVendor)[keyof typeof GaleraVendor];
 
 /**
- * The user's decision on how to recover a cluster that is down. When the package cannot decide safely, `pulumi up`
- * fails with an error that prints both values.
+ * Your decision on how to recover a cluster that is down. When the package cannot decide safely, `pulumi up` fails with
+ * an error that prints the values for `from` and `evidence`.
  */
 export interface RecoveryArgs {
   /**
@@ -94,7 +94,9 @@ export interface GaleraClusterArgs extends ClusterArgs {
    * The member from which to bootstrap a cluster that is down. Set it only when `pulumi up` refuses to choose a member,
    * and copy the value from that error.
    *
-   * Data of other members may have to be moved aside. The preview shows which, and those data stay on their volumes.
+   * The recovery may have to set other members' data aside. Their data directories are then renamed and stay on their
+   * volumes. The preview lists those members.
+   *
    * The value is valid only while the members are in the state that the error described. It has no effect once the
    * cluster is running.
    *
@@ -149,12 +151,9 @@ export class GaleraCluster extends pulumi.ComponentResource {
   declare readonly connectionStrings: pulumi.Output<ConnectionStrings>;
   /** Current password of `root` for clients, whether given or generated. Secret. */
   declare readonly rootPassword: pulumi.Output<string>;
-  /**
-   * Certificates of all trusted certificate authorities in PEM form, the signing one first. Clients use them to verify
-   * the members.
-   */
+  /** PEM bundle of the trusted CA certificates, with which clients verify the members. The signing CA comes first. */
   declare readonly caCertificate: pulumi.Output<string>;
-  /** The plan of the last change. The only key is a summary of the change, and its value lists the steps in order. */
+  /** The plan of the last change, in the form `{ "summary of the change": ["step 1", "step 2"] }`. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
   /**
    * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs
@@ -314,8 +313,8 @@ const gcacheSizeErrors = ({ gcacheSize, volume }: GaleraClusterArgs): string[] =
     : [`${gcacheSizeRule}; it is ${String(gcacheSize)} of ${String(volume.size)} GiB. Lower it, or raise volume.size`];
 
 /**
- * Checks whether a gcache of this size leaves at least half of the volume for data. Also returns true if either value
- * is not yet known, or if the size is malformed, which the provider refuses later.
+ * Checks whether a gcache of this size leaves at least half of the volume for data. Returns true if the gcache size or
+ * the volume size is not yet known. A malformed gcache size passes too, because the provider refuses it later.
  */
 const gcacheFitsVolume = (size: unknown, volume: unknown): boolean =>
   typeof size !== "string" ||

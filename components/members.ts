@@ -137,7 +137,7 @@ function createMember(place: MemberPlacement, context: MemberContext) {
 
 /**
  * Registers the attachment of a volume to a server. Pulumi never deletes the attachment, because that would detach the
- * disk from a running database. The attachment disappears with its server instead, which is stopped first.
+ * disk from a running database. Instead, the server is stopped and deleted, and Nova removes the attachment with it.
  *
  * This needs `retainOnDelete`, because `deletedWith` has no effect when the engine replaces the server.
  */
@@ -181,9 +181,9 @@ function createPorts(name: string, { args, parent, options, securityGroup }: Mem
 }
 
 /**
- * Registers a member's volume. A change of volume type is ignored unless the member is listed in `replace`. Version 5.x
- * of the OpenStack plugin would otherwise retype the volume under a running database. Earlier versions would delete the
- * volume while its server is still running.
+ * Registers a member's volume. A change of volume type is ignored unless the member is listed in `replace`, because the
+ * OpenStack plugin would apply it while the database is running. Version 5.x would retype the volume, and earlier
+ * versions would delete it.
  */
 function createVolume(place: MemberPlacement, { args, options }: MemberContext) {
   const { name } = place;
@@ -239,8 +239,8 @@ function createServer(name: string, context: MemberContext, { zone, ports, volum
  * servers at once. The `Cluster` resource receives the same values in its `servers` input, and refuses the changes that
  * it cannot apply.
  *
- * `networks` is left out on purpose. It lets a refresh detect a server whose creation failed, so that the server is
- * recreated.
+ * Do not add `networks`. After a refresh, a difference in `networks` is what makes Pulumi recreate a server whose
+ * creation failed.
  */
 const ignoredServerProperties = [
   "imageId",

@@ -14,7 +14,7 @@ const port = 27017;
 export const MongoDbVendor = {
   /** MongoDB Community Edition, from MongoDB's repository or `packages`. */
   MongoDb: "mongodb",
-  /** Percona Server for MongoDB, from Percona's repository or `packages`. This project has never run it. */
+  /** Percona Server for MongoDB, from Percona's repository or `packages`. This package was never tested with it. */
   Percona: "percona",
 } as const;
 export type MongoDbVendor = (typeof MongoDbVendor)[keyof typeof MongoDbVendor];
@@ -179,16 +179,13 @@ export class MongoDbCluster extends pulumi.ComponentResource {
   declare readonly connectionString: pulumi.Output<string>;
   /** Current password of the user `admin`, whether given or generated. Secret. */
   declare readonly password: pulumi.Output<string>;
-  /**
-   * Certificates of all trusted certificate authorities in PEM form, the signing one first. Clients use them to verify
-   * the members.
-   */
+  /** PEM bundle of the trusted CA certificates, with which clients verify the members. The signing CA comes first. */
   declare readonly caCertificate: pulumi.Output<string>;
   /** Role of each member, by member name: `config`, `shard` or `router`. */
   declare readonly roles: pulumi.Output<Record<string, string>>;
   /** Members of each shard, by the shard's name in MongoDB. */
   declare readonly shards: pulumi.Output<Record<string, string[]>>;
-  /** The plan of the last change. The only key is a summary of the change, and its value lists the steps in order. */
+  /** The plan of the last change, in the form `{ "summary of the change": ["step 1", "step 2"] }`. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
   /**
    * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs
@@ -265,7 +262,7 @@ type RolePlacement = MemberPlacement & { role: "config" | "shard" | "router" };
 
 /**
  * Returns the placement of each member. The members of each replica set, and the routers, are assigned to zones
- * round-robin. Each shard starts one zone later than the previous shard.
+ * round-robin. The starting zone advances by one from each shard to the next.
  */
 function memberPlacements(cluster: string, args: MongoDbClusterArgs): RolePlacement[] {
   const { shards, membersPerShard = 3, configServers = 3, routers = 2, without, volumes } = args;

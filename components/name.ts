@@ -3,9 +3,9 @@ import type * as pulumi from "@pulumi/pulumi";
 type Aliases = pulumi.ComponentResourceOptions["aliases"];
 
 /**
- * Returns a cluster's permanent name, which is used on its servers and in the cloud. This is the first name in
- * `aliases`, or the resource's name if there is none. Renaming the resource with an alias therefore affects no server
- * or database.
+ * Returns a cluster's permanent name, which is used on its servers and in the cloud. If an alias has a name, the first
+ * such name is the permanent one. Otherwise the resource's name is used. So renaming the resource with an alias affects
+ * no server or database.
  */
 export function permanentClusterNameOf(resource: string, aliases: Aliases = []): string {
   return aliases.map(nameInAlias).find((name) => name !== undefined) ?? resource;

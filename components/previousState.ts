@@ -25,8 +25,8 @@ const serverType = "openstack:compute/instance:Instance";
 const volumeType = "openstack:blockstorage/volume:Volume";
 
 /**
- * Returns what the stack's previous state records about the component's cluster, even if the component was renamed.
- * With this, an unsafe change can be refused before any resource is modified.
+ * Returns what the stack's previous state records about the component's cluster, even if the component was renamed. The
+ * provider uses the result to refuse an unsafe change before any resource is modified.
  */
 export async function readPreviousCluster(
   component: pulumi.ComponentResource,
@@ -57,8 +57,8 @@ export async function readPreviousCluster(
 }
 
 /**
- * Finds the outputs of a cluster's `Journal` resource in the state. If there is no such resource, returns the names of
- * the members whose volumes are attached instead.
+ * Finds the outputs of a cluster's `Journal` resource in the state. If the cluster has no journal, returns the members
+ * whose volumes are attached. Those are then the only hint that an interrupted run may have added members.
  */
 function findJournal(
   state: StackState,
@@ -93,8 +93,8 @@ function findMachines(
  * Finds a component's cluster in the state, and returns its URN and outputs. `urns` holds the component's current URN,
  * followed by its aliases.
  *
- * A child of the component is preferred. The fallback is a cluster of the same name elsewhere in the stack, because
- * that cluster already uses the same server and key pair names.
+ * If the component has no cluster in the state, a cluster of the same name under another parent is returned. The caller
+ * must know about that cluster, because both would use the same server and key pair names.
  */
 function findCluster(state: StackState, urns: string[]): [string, StoredResource["outputs"]] | undefined {
   const named = urns.flatMap((each) =>
@@ -109,7 +109,7 @@ const clustersOfType = (types: string, state: StackState): [string, StoredResour
     urn.includes(`${types.split("$").at(-1)!}$${clusterType}::`) ? [[urn, outputs]] : [],
   );
 
-/** The cluster names and resource names that the program has declared so far, for each run. */
+/** The cluster names and resource names that the program has declared so far. The key identifies the current run. */
 const declaredNamesByRun = new WeakMap<pulumi.Resource, Set<string>>();
 
 /**
@@ -119,8 +119,10 @@ const declaredNamesByRun = new WeakMap<pulumi.Resource, Set<string>>();
 const declarationTimeoutMs = 10_000;
 
 /**
- * Finds a cluster that has `deletionProtection` in the state, but that the program no longer declares. Returns its
- * name. Deleting that cluster would be refused anyway, but only after Pulumi had created the new cluster.
+ * Returns the name of a cluster that has `deletionProtection` in the state, but that the program no longer declares.
+ *
+ * This detects a rename without an alias early. Without this check, Pulumi would first create the new cluster, and only
+ * then fail to delete the protected one.
  */
 async function findRemovedProtectedCluster(
   state: StackState,
@@ -176,8 +178,8 @@ async function readState(component: pulumi.ComponentResource): Promise<StackStat
 }
 
 /**
- * Checks whether the stack is known to have a saved state. The Pulumi engine crashes when it is asked for the resources
- * of a stack that never had any.
+ * Checks whether the stack certainly has a saved state. Call this before `readStackResourceOutputs`, which crashes the
+ * Pulumi engine if the stack has never had any resources.
  */
 async function hasStoredState(name: string, component: pulumi.ComponentResource): Promise<boolean> {
   // An update saves each resource as soon as it is registered, unless checkpoints are skipped.

@@ -36,14 +36,14 @@ export const ExtraCommand = {
   /** `FLUSHALL`, which deletes all keys on a server. */
   FlushAll: "flushall",
   /**
-   * `RESTORE`, which creates a key from the output of `DUMP`. The server trusts that payload, unless the setting
-   * `sanitize-dump-payload` is `clients`.
+   * `RESTORE`, which creates a key from the output of `DUMP`. The server does not fully validate the data that a client
+   * sends, unless you set `sanitize-dump-payload` to `clients`.
    */
   Restore: "restore",
 } as const;
 export type ExtraCommand = (typeof ExtraCommand)[keyof typeof ExtraCommand];
 
-/** Changes to the set of commands that clients, who log in as the user `default`, may use. */
+/** Changes to the set of commands that clients may use. Clients log in as the user `default`. */
 export interface ClientCommandsArgs {
   /**
    * Commands that clients may use in addition to the standard set.
@@ -161,16 +161,13 @@ export class RedisCluster extends pulumi.ComponentResource {
   declare readonly connectionString: pulumi.Output<string>;
   /** Current password of the user `default`, whether given or generated. Secret. */
   declare readonly password: pulumi.Output<string>;
-  /**
-   * Certificates of all trusted certificate authorities in PEM form, the signing one first. Clients use them to verify
-   * the members.
-   */
+  /** PEM bundle of the trusted CA certificates, with which clients verify the members. The signing CA comes first. */
   declare readonly caCertificate: pulumi.Output<string>;
   /** Members of each shard, by shard number. */
   declare readonly shards: pulumi.Output<Record<string, string[]>>;
   /** Role of each member as last observed: `primary` or `replica`. After a failover, `pulumi refresh` updates it. */
   declare readonly roles: pulumi.Output<Record<string, string>>;
-  /** The plan of the last change. The only key is a summary of the change, and its value lists the steps in order. */
+  /** The plan of the last change, in the form `{ "summary of the change": ["step 1", "step 2"] }`. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
   /**
    * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs
@@ -256,8 +253,10 @@ const rolesByMember = (observed: Record<string, { role?: string }>): Record<stri
   Object.fromEntries(Object.entries(observed).flatMap(([member, { role }]) => (role ? [[member, role]] : [])));
 
 /**
- * Returns the placement of each member. The members of a shard are assigned to zones round-robin, and each shard starts
- * one zone later than the previous shard. A member's name contains its shard number, which a failover does not change.
+ * Returns the placement of each member. The members of a shard are assigned to zones round-robin. The starting zone
+ * advances by one from each shard to the next.
+ *
+ * Members are named by shard number and not by role, so their names stay correct after a failover.
  */
 function memberPlacements(cluster: string, args: RedisClusterArgs): MemberPlacement[] {
   const { shards, replicasPerShard = 1, without = [] } = args;

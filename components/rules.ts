@@ -114,8 +114,8 @@ const typeSpecificSchemas: Partial<Record<string, z.ZodType>> = {
 const replicaSetSize = integer("a whole number, 1 to 7", 1, 7).optional();
 
 /**
- * Schemas of the arguments that set a cluster's size. If two cluster types have different limits for the same argument,
- * one key has the type as a prefix, as in `mongodb.shards`.
+ * Schemas of the arguments that set a cluster's size, by argument name. A key such as `mongodb.shards` holds the schema
+ * for a cluster type that needs its own limits for that argument.
  */
 const sizeSchemas = {
   members: integer("a whole number, at least 1", 1),
@@ -188,7 +188,7 @@ export function throwIfErrors(cluster: string, errors: string[]): void {
   if (errors.length > 0) throw new pulumi.RunError(errors.map((line) => `${cluster}: ${line}`).join("\n"));
 }
 
-/** Returns the end of an error message that shows an argument's value, if that value is short and not secret. */
+/** Returns a suffix for an error message, such as `; it is 2`. Long values and values in `access` are not shown. */
 function describeValue(args: object, path: PropertyKey[]): string {
   const value = valueAt(args, path);
   if (value === undefined) return "; it is missing";

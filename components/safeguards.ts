@@ -36,8 +36,9 @@ export function createDataLossProtection(
 /**
  * Registers a `MemberGuard` resource for each member, which blocks the deletion of its server and volume.
  *
- * No guard is created until the servers of all members exist. Otherwise a failed creation could leave a guard without a
- * `Journal` resource, and that guard would block `pulumi destroy`.
+ * No guard is created until the servers of all members exist. If one server fails to be created, the `Journal` resource
+ * is not created either. A guard without a journal would block `pulumi destroy`, because deleting the journal is what
+ * unblocks the guards of a half-created cluster.
  */
 function createGuards({ component, args }: ClusterSpec, cluster: string, members: MemberResources[]): MemberGuard[] {
   // `deletedWith` lets a destroy be repeated if it was killed after deleting the journal. The guards of a protected

@@ -27,7 +27,7 @@ export interface ClusterValidation<KindArgs extends Args> {
 
 /**
  * Validates a cluster's arguments in three stages: each argument on its own, combinations of arguments, and the private
- * key. Throws all errors of the first stage that fails.
+ * key. If a stage finds problems, throws one error that lists them all, and skips the later stages.
  *
  * Returns Outputs that validate the unresolved arguments later. No resource may be created until those checks pass.
  */

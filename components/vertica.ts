@@ -33,8 +33,8 @@ export interface VerticaClusterArgs extends BasicClusterArgs {
    */
   version: pulumi.Input<string>;
   /**
-   * Number of nodes that may fail: 0, 1 or 2. Each row is stored on `kSafety + 1` nodes. 1 requires three members, and
-   * 2 requires five. For 0, accept the risk in `allowUnsafe`.
+   * Number of nodes that may fail: 0, 1 or 2. Each row is stored on `kSafety + 1` nodes. A K-safety of 1 requires three
+   * members, and a K-safety of 2 requires five. To use 0, accept the risk in `allowUnsafe`.
    *
    * @default The highest value that `members` allows.
    */
@@ -100,12 +100,9 @@ export class VerticaCluster extends pulumi.ComponentResource {
   declare readonly endpoints: pulumi.Output<string[]>;
   /** Current password of the superuser `dbadmin`, whether given or generated. Secret. */
   declare readonly dbadminPassword: pulumi.Output<string>;
-  /**
-   * Certificates of all trusted certificate authorities in PEM form, the signing one first. Clients use them to verify
-   * the members.
-   */
+  /** PEM bundle of the trusted CA certificates, with which clients verify the members. The signing CA comes first. */
   declare readonly caCertificate: pulumi.Output<string>;
-  /** The plan of the last change. The only key is a summary of the change, and its value lists the steps in order. */
+  /** The plan of the last change, in the form `{ "summary of the change": ["step 1", "step 2"] }`. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
   /**
    * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs
@@ -168,7 +165,10 @@ export class VerticaCluster extends pulumi.ComponentResource {
   }
 }
 
-/** Vertica's arguments, typed for the shared validation code. The cast is safe because that code ignores `packages`. */
+/**
+ * Vertica's arguments, in the type that the shared validation code expects. Vertica's `packages` has a different shape
+ * from the common one. Casting to this type is still safe, because the shared code ignores `packages`.
+ */
 type ValidatedArgs = VerticaClusterArgs & ClusterArgs;
 
 const withSecrets = (args: VerticaClusterArgs): VerticaClusterArgs => ({

@@ -54,8 +54,8 @@ export class TimedOut extends Error {
 }
 
 /**
- * The error for a plan step that failed on a member. Earlier steps have finished, and later steps have not started. A
- * timeout does not show its cause, so the message then advises reading the systemd journal.
+ * The error for a plan step that failed on a member. Earlier steps have finished, and later steps have not started. If
+ * the step timed out, the cause is unknown, so the message advises reading the systemd journal.
  */
 export class StepFailed extends Error {
   override name = "StepFailed";

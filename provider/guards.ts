@@ -7,14 +7,15 @@ import { memberNamesOf } from "./planning/spec";
 import { throwWithoutStackTrace } from "./preview/diff";
 
 /**
- * What the current run knows about which members of a cluster may be deleted:
- * - `pending`: none, because the run has not yet found out which members the cluster needs.
- * - `settled`: those that are not in `needed`.
- * - `deleted`: all, because the cluster is being deleted.
+ * Which members of a cluster the current run may delete:
+ * - `pending`: no member, because the run has not yet found out which members the cluster needs.
+ * - `settled`: the members that are not in `needed`.
+ * - `deleted`: all members, because the cluster is being deleted.
  *
- * Each member has a `MemberGuard` resource, which Pulumi must delete before the member's server and volume. Deleting
- * the guard fails unless this value allows it. So a run that skips the cluster, or fails to update it, deletes no
- * member. The value can be kept in memory, because one process serves all dynamic resources of a run.
+ * Pulumi must delete a member's `MemberGuard` resource before the member's server and volume. That deletion fails
+ * unless this value allows it. So a run that skips the cluster, or fails to update it, deletes no member.
+ *
+ * Keeping the value in memory is enough, because one process serves all dynamic resources of a run.
  */
 type Evidence = { is: "pending" } | { is: "deleted" } | { is: "settled"; needed: string[] };
 
@@ -27,9 +28,10 @@ export const blockMemberDeletion = (cluster: Identity): void =>
   void evidence.set(journalIdOf(cluster), { is: "pending" });
 
 /**
- * Allows Pulumi to delete the members that the cluster's state no longer lists. Allows nothing in two cases:
+ * Allows Pulumi to delete the members that the cluster's state no longer lists. Does nothing in two cases:
  * - The state is from a failed run.
- * - The run has not called `check` on the cluster, as in a refresh, so it cannot know about interrupted runs.
+ * - This run has not called `check` on the cluster, as in a refresh. Only `check` finds out about interrupted runs,
+ *   which may have added members that the state does not list.
  */
 export function allowDeletingRemovedMembers(state: Outputs): void {
   if (state.status === "failed" || !evidence.has(journalIdOf(state))) return;
@@ -41,11 +43,12 @@ export const allowDeletingAllMembers = (cluster: Identity): void =>
   void evidence.set(journalIdOf(cluster), { is: "deleted" });
 
 /**
- * Handles the deletion of a `Journal` resource. If this run has not seen the cluster, allows Pulumi to delete all of
- * the cluster's members.
+ * Handles the deletion of a `Journal` resource. Allows Pulumi to delete all of the cluster's members, unless this run
+ * has already checked or tried to delete the `Cluster` resource.
  *
- * This is needed after a killed creation or destroy, which leaves no `Cluster` resource to allow the deletion. Pulumi
- * deletes the journal after the cluster and before the `MemberGuard` resources.
+ * Normally, deleting the `Cluster` resource unblocks the `MemberGuard` resources. After a killed creation or destroy,
+ * the state may have no `Cluster` resource. The journal then unblocks them, because Pulumi deletes it after the cluster
+ * and before the guards.
  */
 export async function removeJournal(_id: string, { cluster }: { cluster: string }): Promise<void> {
   if (!evidence.has(cluster)) evidence.set(cluster, { is: "deleted" });

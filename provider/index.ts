@@ -46,14 +46,14 @@ export interface CloudFacts {
   volumeTypes?: string[];
   /** The project's quotas, with their usage if the cloud reports it. A limit of -1 means unlimited. */
   quotas: Record<string, { limit: number; used?: number } | undefined>;
-  /** Set if a key pair with the cluster's key pair name already exists. The value is that name. */
+  /** The name of the Nova key pair that the cluster would create. Set only if that name is already taken. */
   keyPair?: string;
 }
 
 /** The result of looking up a name: the resource, no match, several matches, or the reason why the lookup failed. */
 export type LookupResult<T> = T | "none" | "several" | { unasked: string };
 
-/** A cluster's entries in the stack's previous state, as far as Pulumi exposes them. */
+/** What the stack's previous state records about a cluster. It is mostly empty if Pulumi cannot provide that state. */
 export interface PreviousStackState {
   /** The name of the cluster's resource in the program. After a rename it differs from the cluster's name. */
   resource: string;
@@ -65,8 +65,8 @@ export interface PreviousStackState {
    */
   elsewhere?: string;
   /**
-   * The name of a cluster of the same type that has `deletionProtection` and was removed from the program. Set only if
-   * this cluster is new, which suggests a rename without an alias.
+   * The name of a protected cluster of the same type that is in the state, but no longer in the program. Set only if
+   * the current cluster is new. Together, the two facts suggest that the user renamed the cluster without an alias.
    */
   dropped?: string;
   /** The cluster's servers in the stack. Maps each server ID to the name of the resource that owns it. */
@@ -75,7 +75,7 @@ export interface PreviousStackState {
   volumes: string[];
   /** The outputs of the cluster's `Journal` resource. */
   journal?: pulumi.Inputs;
-  /** The members whose volumes are attached. Set only if the cluster has no `Journal` resource yet. */
+  /** The members whose volumes are attached. Set only if there is no `journal`, to help detect an interrupted run. */
   attached?: string[];
 }
 
@@ -118,8 +118,8 @@ export interface ClusterArgs {
   /** The name of the cluster's component resource, if it differs from the cluster's name. */
   resource?: string;
   /**
-   * The members. Each field is a separate, non-secret Output, so that the diff for a scale-out shows only the added
-   * member.
+   * The members. Each field is its own Output and is not secret. Pulumi can therefore diff the list member by member,
+   * and a scale-out shows only the added member.
    */
   members: {
     name: string;

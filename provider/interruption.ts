@@ -7,8 +7,10 @@ let isWatching = false;
 let isCancelled = false;
 
 /**
- * Checks whether the engine has cancelled the run. After the first Ctrl-C the engine waits for running operations,
- * which can take hours. Always false in a process without a gRPC server, such as the command line.
+ * Checks whether the user has cancelled the run with Ctrl-C. Long operations must check this, because after the first
+ * Ctrl-C the engine waits for them to finish, which can take hours.
+ *
+ * Always false in a process without a gRPC server, such as this package's CLI.
  */
 export function isRunCancelled(): boolean {
   if (!isWatching) watchForCancel();

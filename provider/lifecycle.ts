@@ -48,10 +48,10 @@ const serverIdsKey = (members: Member[]): string =>
     .join();
 
 /**
- * Checks whether these outputs belong to the leftover copy of a replaced `Cluster` resource. Such a copy has the same
- * servers as the current resource, but a different CA. Deleting the copy must not affect the cluster.
+ * Checks whether these outputs belong to an old `Cluster` resource that Pulumi has replaced but not yet deleted. The
+ * old resource has the same servers as the current one, but a different CA. Deleting it must not affect the cluster.
  *
- * `check` refuses replacements, so only a state from an earlier release can contain such a copy.
+ * `check` refuses replacements, so such a resource exists only in a state from an earlier release.
  */
 function isReplacedCopy({ members, authority }: Partial<Outputs>): boolean {
   if (!members || !authority) return false;

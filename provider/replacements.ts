@@ -8,9 +8,9 @@ import { throwWithoutStackTrace } from "./preview/diff";
  * Tracks how many server replacements the current run may make in a cluster. The limit blocks replacements that bypass
  * the safety checks, such as those from `--replace` and `pulumi state taint`.
  *
- * Before Pulumi deletes a server to replace it, it calls the cluster's `diff` with `members` unknown. That call does
- * not name the server, so the calls are counted instead. One call is allowed for each member whose replacement has
- * passed the checks of the `Requirements` resource.
+ * The provider cannot see which server Pulumi is about to replace. It only sees one `diff` call on the cluster for each
+ * replacement, in which `members` is unknown. So it counts those calls, and allows one for each member whose
+ * replacement has passed the checks of the `Requirements` resource.
  */
 interface Allowance {
   /** The `replace` argument of this run. */
@@ -44,9 +44,9 @@ export function enforceServerReplacementLimit(state: Outputs): void {
 }
 
 /**
- * Refuses a targeted deletion or replacement if the cluster has `deletionProtection`. Targeted commands skip the
- * `Requirements` resource and its safety checks. The provider also cannot tell `up --target-replace` from `destroy
- * --target`, so it treats both alike.
+ * Refuses to delete or replace a resource through `--target` or `--target-replace` if its cluster has
+ * `deletionProtection`. Such commands skip the `Requirements` resource and its safety checks. A replacement is refused
+ * like a deletion, because the provider cannot tell the two apart.
  */
 function refuseIfProtected({ owner, deletionProtection }: Outputs): void {
   if (!deletionProtection) return;

@@ -48,21 +48,21 @@ export class WaitCancelled extends Error {
   }
 }
 
-/** The `waitUntil` calls whose checks are running the current code. Setting `failure` aborts such a call. */
+/** The `waitUntil` calls in the current async call stack, outermost first. Setting a call's `failure` aborts it. */
 const enclosingWaits = new AsyncLocalStorage<{ failure?: Error }[]>();
 
 /**
- * Aborts every `waitUntil` call whose check is running the current code. Each call throws this error, unless its check
- * still succeeds.
+ * Aborts the `waitUntil` call from whose `check` callback this function is called, and any outer `waitUntil` calls.
+ * Each of them throws `error`, unless its `check` still returns true.
  *
- * Use this when a connection drops. A check could mistake that for a database that is not ready yet, and keep polling
- * until the timeout.
+ * Use this when a connection drops. A check could mistake the lost connection for a database that is not ready yet, and
+ * keep polling until the timeout.
  */
 export function abortEnclosingWaits(error: Error): void {
   for (const wait of enclosingWaits.getStore() ?? []) wait.failure ??= error;
 }
 
-/** Runs a check once. If the check fails after a call to `abortEnclosingWaits`, throws the error from that call. */
+/** Runs `check` once. Throws if `check` called `abortEnclosingWaits` and did not return true. */
 async function checkOnce(check: () => Promise<true | string>): Promise<true | string> {
   const wait: { failure?: Error } = {};
   const result = await enclosingWaits.run([...(enclosingWaits.getStore() ?? []), wait], check);

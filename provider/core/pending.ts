@@ -17,8 +17,8 @@ const withPendingGrowth = (status: MemberStatus, size: number | undefined): Memb
     : status;
 
 /**
- * Returns a function that adjusts a member's stored status for a preview. The adjusted status shows that the member has
- * not yet received the argument changes from `olds` to `news`.
+ * Returns a function that marks a member's stored status as out of date, wherever the arguments differ between `olds`
+ * and `news`. A preview plans from the marked statuses, because it cannot observe the members.
  */
 export function markPendingChanges(
   olds: Pick<Outputs, "datastore" | "members" | "options" | "servers"> & Passwords,

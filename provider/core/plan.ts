@@ -20,8 +20,8 @@ export interface Plan<Action extends string = string> {
 /** The progress of a canary rollout. Both fields are unset when a rollout begins. */
 export interface RolloutState {
   /**
-   * The members that this run has already decided to leave unchanged until the next run. Passing them in keeps that
-   * decision when the run plans again after changing the canary.
+   * The `deferred` list of this run's earlier plan. A run plans again after it has changed the canary member. Without
+   * this list, the new plan would go on to change the other members.
    */
   deferred?: string[];
   /** Whether this run resumes an interrupted run. The canary member may then be down or already changed. */
@@ -44,8 +44,8 @@ export function planCluster<Options, Status extends MemberStatus, Action extends
 }
 
 /**
- * Returns the members that a canary rollout leaves unchanged until the next run. During a CA rotation there are none,
- * because all members must trust the same CAs.
+ * Returns the members that a canary rollout leaves unchanged until the next run. A CA rotation skips no member, because
+ * all members must trust the same CAs.
  */
 function deferredMembers(
   { members, canary, authorities = defaultCaNames, pending = noServerChanges }: DesiredClusterState,

@@ -7,8 +7,8 @@ import { omitDefaultCaNames } from "../security/authorities";
  * Predicts the members' statuses for a preview, starting from the statuses stored by the last run or refresh:
  * - A member without a stored status is assumed to be healthy.
  * - In a running cluster, a member that was still starting is assumed to be healthy by now.
- * - A member that was never reached is assumed to be a new server. The exception is a member that is being removed from
- *   a running cluster, which is assumed to be healthy.
+ * - A member whose stored status is `unreachable` is assumed to be a new server. But if that member is being removed
+ *   from a running cluster, it is assumed to be healthy.
  */
 export function predictMemberStatuses<Status extends MemberStatus>(
   model: StatusPredictionModel<Status>,
@@ -49,8 +49,8 @@ export function toStoredStatuses<Status extends MemberStatus>(
 }
 
 /**
- * Returns the members with new servers, which need preflight checks. Each is mapped to the highest severity that a
- * failed check may have: `error` for a member without data, and `warning` for a member with data.
+ * Selects the members that need preflight checks, which are those with a new server. Maps each of them to how a failed
+ * check is reported: at most as a `warning` if the member has data, and up to an `error` if it has none.
  */
 export function preflightSeverityByNewServer<Status extends MemberStatus>(
   model: StatusPredictionModel<Status>,

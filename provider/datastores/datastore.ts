@@ -14,7 +14,7 @@ import type { VendorAndVersion } from "../planning/versions";
 /** The interface that each kind of database implements, so that the provider can manage its clusters. */
 export interface Datastore<Options, Status extends MemberStatus, Action extends string> {
   options: OptionRules<Options, Status>;
-  /** Returns what a member needs from its server. If the needs depend on a role, the member's name gives the role. */
+  /** Returns what a member needs from its server. `member` is the member's name, from which its role can be derived. */
   requirements(options: Options, member: string): MachineRequirements;
   /** Returns a member's current status. Changes nothing. */
   observe(cluster: RunContext<Options>, member: Member): Promise<Status>;
@@ -44,7 +44,7 @@ interface OptionRules<Options, Status> {
   checkChange?(before: Options, after: Options): string | undefined;
   /** Returns the setting names that the desired database version may not recognize, without querying a database. */
   unknownSettings?(names: string[], software: VendorAndVersion): UnknownSetting[];
-  /** Returns the status that a member would report if the arguments had changed but the member had not been updated. */
+  /** Marks a status as out of date wherever `change` affects the member, so that a preview can plan the update. */
   withPendingChange(status: Status, change: ArgumentChange<Options>): Status;
 }
 
@@ -52,7 +52,7 @@ interface OptionRules<Options, Status> {
 interface DisruptionRules<Status> {
   /** Returns how many of these members may be down at once, and the reason for that limit. */
   maxUnavailable(members: string[]): { most: number; because: string };
-  /** Returns an error if one of these members must hand over its role, such as primary, before it is replaced. */
+  /** Returns an error if one of these members cannot be replaced yet, for example because it is still a primary. */
   checkReplaceable?(members: string[], observed: Record<string, Status>): Refused | undefined;
 }
 
@@ -110,5 +110,5 @@ export interface StdinCommand {
   before?: string;
 }
 
-/** A datastore of any kind. Erasing its types is safe, because it only receives statuses that it produced itself. */
+/** A datastore of any kind. Losing its types is safe, because each datastore is only ever given its own statuses. */
 export type AnyDatastore = Datastore<unknown, MemberStatus, string>;

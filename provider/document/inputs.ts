@@ -1,6 +1,6 @@
 import { z } from "zod";
 
-/** A public host key. Any text may surround the key itself. */
+/** A public SSH host key. Only the base64 part is required; a host name, key type or comment may accompany it. */
 const hostKey = z.string().regex(/(^|\s)AAAA/, { error: "must be a public host key, as printed by ssh-keyscan" });
 
 /** The settings for reaching the members' servers over SSH. */
@@ -28,14 +28,14 @@ export type CertificateAuthority = z.infer<typeof authority>;
 const member = z.strictObject({ name: z.string(), address: z.string(), server: z.string(), volume: z.string() });
 
 /**
- * A plan: its only key is a summary of the change, and the value lists the steps. It is not a plain list, because
- * Pulumi would diff two unrelated plans index by index.
+ * A plan, in the form `{ "summary of the change": ["step 1", "step 2"] }`. It is not a plain list of steps, because
+ * Pulumi would diff the lists of two unrelated plans index by index.
  */
 const plan = z.record(z.string(), z.array(z.string()));
 
 /**
- * The schema of a password. Length and content are limited because passwords are written to option files. Some parsers
- * of those files limit a line to 4 KiB, and end it at a NUL.
+ * The schema of a password. The limits exist because passwords are written to option files. Some parsers of those files
+ * cut a line off after 4 KiB or at a NUL character.
  */
 const password = z.string().regex(/^[^\0]{8,200}$/u, { error: "must have 8 to 200 characters and contain no NUL" });
 
@@ -113,8 +113,8 @@ export const inputsSchema = z.object({
   /** The login settings of the OpenStack provider that manages the cluster's servers, without secrets. */
   login: z.record(z.string(), z.unknown()).optional(),
   /**
-   * The sequence number that the `Journal` resource gave to a run. In the inputs, this is the current run. In the
-   * outputs, it is the last run that was not killed. Absent in states from older releases.
+   * The sequence number that the `Journal` resource gave to a run. The inputs hold the number of the current run. The
+   * outputs hold the number of the last run that was not killed. Absent in states from older releases.
    */
   revision: z.number().optional(),
   /** Earlier runs that may have been interrupted. They are not stored in the outputs. */
@@ -132,7 +132,7 @@ export const outputsSchema = inputsSchema.extend({
   known: z.array(member),
   /** The last observed status of each member, without counters or timestamps. */
   seen: z.record(z.string(), z.unknown()),
-  /** The members that the last run or refresh could not reach. Their statuses in `seen` are from an earlier one. */
+  /** The members that the last run or refresh could not reach. For these members, `seen` keeps the older statuses. */
   unreached: z.array(z.string()),
   /** The flavor that each server was last given. Absent in older states. */
   flavors: z.record(z.string(), z.string()).optional(),
@@ -157,8 +157,8 @@ export function parseOrThrow<T>(schema: z.ZodType<T>, value: unknown, label: str
 }
 
 /**
- * Returns a cluster's options with defaults filled in. An invalid value is kept as it is, so that an existing cluster
- * still works after a release adds a stricter rule. Refusing new invalid values is left to `check`.
+ * Returns a cluster's options with defaults filled in. Invalid values are returned unchanged, so that an existing
+ * cluster still works after a release adds a stricter rule. `check` refuses invalid values when they are newly set.
  */
 export function optionsWithDefaults<Options>(
   schema: z.ZodType<Options> & Pick<z.ZodObject, "shape">,

@@ -77,9 +77,9 @@ export function withRecordedRunArguments<T extends Pick<ClusterPlanningInputs, "
 }
 
 /**
- * Returns all members that may belong to the cluster. These are the members in the stored state, plus those that an
- * interrupted run may have added and that are no longer desired. A member that is no longer desired is returned with
- * the most recent server recorded for it.
+ * Returns all members that may belong to the cluster. The result is the stored members (`known`), plus the members that
+ * an interrupted run listed but that `desired` no longer lists. If such a member was recorded with different servers,
+ * the most recent record is used.
  */
 export function membersPossiblyInCluster(
   known: Inputs["members"],

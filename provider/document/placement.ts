@@ -54,5 +54,5 @@ export function changedPlacementArguments(
   ].filter((argument) => argument !== false);
 }
 
-/** Advice on moving members to another zone or volume type. They move one per run, as the others must stay up. */
+/** Advice on how to move members to another zone or volume type. Only one member may be down, so each run moves one. */
 export const replaceOneMemberPerRunAdvice = "add one member to `replace` per `pulumi up`";

@@ -36,7 +36,7 @@ export function unsupportedServerChanges(olds: Raw, news: Raw, staying: string[]
 
 const shrinkReason = "would shrink volumes, which OpenStack does not support";
 
-/** Returns the server settings without those that an existing cluster can change, such as flavor and image. */
+/** Removes the freely changeable settings, such as flavor and image, from the server settings, and returns the rest. */
 function withoutChangeableArguments(servers: Raw): Raw {
   if (isUnknown(servers)) return servers;
   const {
@@ -71,8 +71,8 @@ export const membersToResize = (previous: Raw, desired: Raw, members: string[]):
   });
 
 /**
- * The value stored for a server's flavor or image when it is uncertain, so that Nova must be asked. It never equals a
- * real name.
+ * A marker that is stored in place of a flavor or image name, when a resize or rebuild may not have finished. It never
+ * equals a real name, so the next run asks Nova what the server really has.
  */
 export const unknownFlavorOrImage = "";
 
@@ -91,8 +91,8 @@ export const requestedImageOf = ({ image }: Raw): string | undefined =>
 const argumentName = (key: string): string => (key === "volumeSize" ? "volume.size" : key);
 
 /**
- * Merges two versions of `memberOverrides`. Members listed in `staying` keep their previous overrides, and all other
- * members get their desired overrides.
+ * Returns the previous `memberOverrides` of the members in `staying`, plus the desired overrides of all other members.
+ * Comparing the result with the desired overrides then finds only the changes to members in `staying`.
  */
 function mergeOverrides(previous: Raw, desired: Raw, staying: string[]): unknown {
   const overridesWhere = (servers: Raw, predicate: (name: string) => boolean) =>

@@ -25,8 +25,8 @@ export const markValuesAsSecret = (values: Record<string, unknown>): Record<stri
   Object.fromEntries(Object.entries(values).map(([key, value]) => [key, markAsSecret(value)]));
 
 /**
- * Moves the property name of a `check` failure into its reason. The engine prints the value of any property that a
- * failure names, even if it is a password.
+ * Keeps the engine from printing the invalid value of a `check` failure, which may be a password. The engine prints the
+ * value of the failure's `property`, so this function moves the property's name into `reason`.
  */
 export const redactCheckFailure = ({ property, reason }: dynamic.CheckFailure): dynamic.CheckFailure => ({
   property: "",

@@ -9,7 +9,7 @@ export interface VolumeSpec {
   type?: string;
 }
 
-/** Returns the requested size and type of a member's volume. An entry in `volumes` overrides the cluster's values. */
+/** Returns the requested size and type of a member's volume. `servers.volumes` holds the overrides, by member name. */
 export function requestedVolumeOf(servers: Raw, name: string): VolumeSpec {
   if (isUnknown(servers) || isUnknown(servers.volumes)) return {};
   const roleVolume = (servers.volumes as Record<string, Raw> | undefined)?.[name];

@@ -3,15 +3,16 @@ import type { Step } from "./step";
 /** The rule on whether an update may perform a step that its preview did not list. Every action has such a rule. */
 export interface ApprovalRule<Action extends string = string> {
   /**
-   * When the preview must have listed the step:
-   * - `never`: for steps that take no member out of service and discard no data.
-   * - `unlessResuming`: except when resuming an interrupted run, because a preview cannot know how far that run got.
-   * - `always`: for steps that cannot be undone.
+   * Whether a step may run only if the preview listed it:
+   * - `never`: The step needs no listing. For steps that take no member out of service and discard no data.
+   * - `unlessResuming`: The step must be listed, except in a run that resumes an interrupted one. A preview cannot know
+   *   how far the interrupted run got.
+   * - `always`: The step must be listed in every run. For steps that cannot be undone.
    */
   required: "never" | "unlessResuming" | "always";
-  /** Actions whose approval includes this one, for the same member. For example, a resize includes a restart. */
+  /** Other actions that also approve this action for the same member. For example, a listed resize allows a restart. */
   coveredBy?: readonly Action[];
-  /** Set if the step affects the member named in its `argument`, regardless of which member runs it. */
+  /** Set if the step acts on the member that `Step.argument` names. Approval then ignores `Step.on`. */
   affects?: "argument";
 }
 
@@ -49,7 +50,7 @@ export const commonApprovalRules = {
 
 /**
  * Returns the steps of `plan` that the preview should have listed but did not. Each returned step names only the
- * members that were not approved. A step with no members matches the same action on any member.
+ * members that were not approved. If a planned or listed step names no members, only the actions are compared.
  */
 export function unapprovedSteps(plan: Step[], approved: ApprovedPlan, rules: ApprovalRules): Step[] {
   const affectedMembers = ({ do: action, on, argument }: Step): string[] =>

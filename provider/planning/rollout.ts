@@ -18,17 +18,18 @@ interface RolloutStatus {
 }
 
 /**
- * Checks whether all desired members are up and no member is being removed. A canary rollout requires this. Otherwise
- * the change is applied to all members, and stops at the first member that fails.
+ * Checks whether all desired members are up and no member is being removed. A canary rollout starts only if this is
+ * true. If it is false, one run changes all members, and stops at the first member that fails.
  */
 export const areAllMembersUp = (members: string[], observed: Record<string, unknown>): boolean =>
   members.every((name) => (observed[name] as RolloutStatus | undefined)?.is === "up") &&
   Object.keys(observed).every((name) => members.includes(name));
 
 /**
- * Returns the members that a canary rollout leaves unchanged until the next run: all except the last member. The list
- * is empty unless every member is up and still needs the new settings, flavor or image. So the second run changes all
- * remaining members, and reverting the canary takes only one run.
+ * Returns the members that a canary rollout leaves unchanged until the next run: all except the last member.
+ *
+ * The list is empty unless every member is up and still needs the new settings, flavor or image. Once the canary has
+ * been changed, the list is therefore empty. The next run then changes all other members, or reverts the canary.
  *
  * The canary is the last member, because most clients connect to the first. A preview cannot find out which member the
  * clients really use.
@@ -47,9 +48,9 @@ export function membersWaitingForCanary(
 }
 
 /**
- * Returns the members that a canary rollout leaves unchanged when it resumes after an interruption. The canary (the
- * last member) may be down or already changed by then. The other members are returned only if all of them are up and
- * still need the change.
+ * Like `membersWaitingForCanary`, for a run that resumes an interrupted one. The canary (the last member) may then be
+ * down or already changed. Returns all other members if they are all up and still need the change, and the canary is
+ * not a new member. Otherwise returns an empty list.
  */
 export function membersWaitingForResumedCanary(
   members: string[],
@@ -70,8 +71,8 @@ const hasPendingChange = (
 ): boolean => configured === false || current === false || name in resize || name in rebuild;
 
 /**
- * Makes the members that wait for a canary look up to date, so that the planner does not change them. `deferred` names
- * those members. In the returned statuses they have no version, and their packages count as installed.
+ * Returns the statuses, with the members in `deferred` made to look up to date, so that the planner changes only the
+ * canary. The versions of those members are removed too, so that no major upgrade is planned for them.
  */
 export const hideChangesWaitingForCanary = <Status>(
   deferred: string[],

@@ -14,7 +14,7 @@ interface ShutdownStatus {
 
 interface ShutdownInput<Status> {
   members: string[];
-  /** The statuses of all members that count for quorum, including those that are being removed. */
+  /** The name and status of each member that counts for quorum, including members that are being removed. */
   sights: [name: string, status: Status][];
   /** A description of the members' statuses, for error messages. */
   evidence: string;
@@ -32,7 +32,7 @@ const note = "stopped until `state` is running again";
  *
  * - A shutdown begins only if all members have joined the cluster, or if none is running.
  * - A shutdown that has begun continues even if a member fails, because stopping halfway would repair nothing.
- * - Members that are already down are handled first and in parallel, because that interrupts nothing.
+ * - Members that are already down get their `hold` step first and in parallel, because that interrupts no client.
  */
 export function planShutdown<Status extends ShutdownStatus>({
   members,

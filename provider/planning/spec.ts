@@ -59,7 +59,10 @@ export interface DesiredClusterState<Options = unknown> {
   members: string[];
   /** The datastore's options. Undefined while they are unknown in a preview. */
   options?: Options;
-  /** Permanently unreachable members that are being removed. Each counts as gone once the cluster also reports so. */
+  /**
+   * Permanently unreachable members that are being removed. The planner treats such a member as gone only after the
+   * running members have lost contact with it too.
+   */
   forget?: string[];
   /** The names of the certificate authorities. All are trusted, and the first signs the members' certificates. */
   authorities?: string[];
@@ -80,7 +83,7 @@ export interface DesiredClusterState<Options = unknown> {
   state?: RunState;
 }
 
-/** The servers that need a new flavor (`resize`) or image (`rebuild`). Each maps a member to the flavor or image. */
+/** The pending server changes, by member name. `resize` holds the new flavors, and `rebuild` the new images. */
 export interface PendingServerChanges {
   resize: Record<string, string>;
   rebuild: Record<string, string>;

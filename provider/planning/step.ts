@@ -21,13 +21,16 @@ export const parallelSteps = <Action extends string>(action: Action, on: string[
 export const sequentialSteps = <Action extends string>(action: Action, on: string[]): Step<Action>[] =>
   on.flatMap((name) => parallelSteps(action, [name]));
 
-/** Returns a placeholder step for each action that is set to true. Its members are filled in by a later plan. */
+/**
+ * Returns a step with no members for each action that is set to true. Use it for steps whose members cannot be known
+ * yet. The run finds them when it plans again, after the preceding steps.
+ */
 export const buildPlaceholderSteps = <Action extends string>(actions: Record<Action, boolean>): Step<Action>[] =>
   (Object.keys(actions) as Action[]).filter((action) => actions[action]).map((action) => ({ do: action, on: [] }));
 
 /**
- * Returns steps that restart unresponsive members one at a time. Restarting one member may unblock another. A member
- * that responds again before its turn only gets its settings updated, and is not restarted.
+ * Returns steps that restart unresponsive members. They run one at a time, because restarting one member may unblock
+ * the others. If a member responds again before its turn, its step only updates its settings and skips the restart.
  */
 export const restartUnresponsiveSteps = (on: string[]): Step<"restart">[] =>
   sequentialSteps("restart", on).map((step) => ({ ...step, argument: "silent", note: "if still unresponsive" }));
@@ -65,11 +68,13 @@ export function maxUnavailableForQuorum(count: number, noun = "members"): { most
 /**
  * Builds the steps of a rolling update that changes up to `batchSize` members at a time.
  *
- * @param queues Lists of rounds. A round is the steps that take one member out of service and bring it back. The rounds
- * of one queue run in order.
- * @param batchSize The number of queues that advance together. Their rounds are merged if they have the same steps, so
- * that each step finishes on all of those members before the next step begins.
- * @param sequentialActions Actions that run on one member at a time, even in a merged round.
+ * A round is the list of steps that take one member out of service and bring it back. A queue is a list of rounds that
+ * must not overlap, such as those of one shard.
+ *
+ * @param queues The queues. Each runs its rounds in order.
+ * @param batchSize The number of queues that run side by side. If their current rounds have the same steps, each step
+ * runs on all of those members in parallel, and finishes before the next step begins.
+ * @param sequentialActions Actions that always run on one member at a time.
  */
 export function batchRollingUpdateSteps<Action extends string>(
   queues: Step<Action>[][][],
@@ -101,8 +106,8 @@ export function batchRollingUpdateSteps<Action extends string>(
 }
 
 /**
- * Returns the note that a preview prints beside a step that changes settings, volume size or passwords. The text comes
- * from `field` in the first status that has it.
+ * Returns the note that a preview prints beside a step that changes settings, volume size or passwords. A preview
+ * stores that text in the members' statuses, under the key `field`. The first text found is used.
  */
 export const stepNoteForPendingChange = (
   field: "settings" | "volume" | "passwords",

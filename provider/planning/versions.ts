@@ -29,8 +29,8 @@ export function vendorAndVersionOf(options: unknown): VendorAndVersion {
 }
 
 /**
- * Returns a member's status with a missing version filled in from the previous `version` argument. This applies only if
- * the database is installed but its version was never observed.
+ * Fills in a member's version from the previous `version` argument, if its status shows an installed database but no
+ * version. Any other status is returned unchanged.
  */
 export const fillInMissingVersion = <Status extends MemberVersions & { installed: boolean }>(
   status: Status,
@@ -78,8 +78,8 @@ function describeVersions(members: VersionsByMember, desired: string | undefined
 }
 
 /**
- * Returns the pending major upgrade of each member. The starting point is the version that last opened the member's
- * data, or else the installed version. Earlier arguments are never used. Throws `Refused` for:
+ * Returns the pending major upgrade of each member. An upgrade starts from the version in the member's status, and not
+ * from the previous `version` argument (see `sourceVersion`). Throws `Refused` for:
  * - a downgrade;
  * - an upgrade path that the vendor does not support;
  * - a version change without a new image.
@@ -116,8 +116,9 @@ export function planMajorUpgrades(
 }
 
 /**
- * Refuses to run an older database version on data that a newer version has opened. The installed version is checked as
- * well as the desired one, unless the member's server is about to be rebuilt from a new image.
+ * Refuses to run an older database version on data that a newer version has opened. Both the desired version and the
+ * installed version must be new enough. The installed version does not matter if the server is about to be rebuilt from
+ * a new image.
  */
 function refuseDowngrade(
   to: string,
