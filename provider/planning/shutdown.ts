@@ -54,7 +54,7 @@ export function planShutdown<Status extends ShutdownStatus>({
   const leaving = membersWhere((_, name) => !members.includes(name));
   if (leaving.length > 0)
     throw new Refused(
-      "cannot stop the cluster while members still have to leave it",
+      "cannot stop the cluster while members are still being removed",
       evidence,
       `${runFirstAdvice}. The first run removes ${leaving.join(", ")}`,
     );
@@ -68,7 +68,7 @@ export function planShutdown<Status extends ShutdownStatus>({
   );
   if (unprepared.length > 0)
     throw new Refused(
-      "cannot hold a member stopped before its packages are installed and its volume is mounted",
+      "cannot stop the cluster until every member has its packages installed and its volume mounted",
       evidence,
       `${runFirstAdvice}. The first run prepares ${unprepared.join(", ")}`,
     );

@@ -93,7 +93,7 @@ export function planMajorUpgrades(
   const versions = [...new Set(members.flatMap(([, status]) => sourceVersion(status) ?? []))];
   if (desired === undefined && versions.length > 1)
     throw new Refused(
-      "must set `version` while the members have different major versions",
+      "must set `version`, because the members have different major versions",
       describeVersions(members, desired),
       `set \`version\` to ${JSON.stringify(newestOf(versions))}, and \`image\` to an image that provides it`,
     );

@@ -96,7 +96,7 @@ describe("planning major upgrades", () => {
 
   it("refuses mixed versions, or packages that differ from the data, if `version` is not set", () => {
     throws(() => planned(undefined, is("1.0"), is("2.0")), {
-      message: /must set `version` while the members have different major versions.*set `version` to "2\.0"/,
+      message: /must set `version`, because the members have different major versions.*set `version` to "2\.0"/,
     });
     throws(() => planned(undefined, { version: "1.0", writtenBy: "2.0" }, is("2.0"), noServerChanges), {
       message:
