@@ -13,11 +13,11 @@ import {
 } from "../status";
 
 /**
- * Plans the steps that restore root's access after a loaded dump has replaced all accounts. `locked` names the members
- * that reject root's login. The first case that applies decides:
- * - A member still serves clients and accepts root: recreate the accounts there. They replicate to the other members.
- * - All members are running but reject root: restart one of them with a reset of root's access.
- * - A member is down, for example because that restart was interrupted: start that member with the same reset.
+ * Plans the steps that restore root's access after a user has restored a dump that replaced all accounts. `locked`
+ * names the members that reject root's login. The plan follows the first case that applies:
+ * - A member still serves clients and accepts root: recreate the accounts on it. They replicate to the other members.
+ * - All members are running but reject root: restart one of them with an `init_file` that resets root's login.
+ * - A member is down, for example because that restart was interrupted: start that member with the same `init_file`.
  *
  * Any remaining work is planned after these steps have run.
  */

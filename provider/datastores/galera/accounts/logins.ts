@@ -14,15 +14,15 @@ export interface AccountStatus {
   /**
    * True if the accounts that this package manages are set up correctly:
    * - The administrator can log in over TLS with the current password.
-   * - The server stores exactly the desired passwords for the administrator.
+   * - The administrator has only the desired passwords: the current one, and any previous ones that remain valid.
    * - The state transfer account has the privileges that a donor needs.
    */
   secured: boolean;
   /** The error that root@localhost gets when it is not allowed to read the accounts. */
   keptOut?: string;
   /**
-   * A hash of the names of all accounts. It can differ between members after a dump is restored. MariaDB does not
-   * replicate direct writes to the account tables, so the dump's accounts exist on one member only.
+   * A hash of all account names, used to detect members whose accounts differ. Restoring a dump can cause such a
+   * difference: the dump writes directly to the account tables, and MariaDB does not replicate those writes.
    */
   accounts?: string;
 }
@@ -31,8 +31,8 @@ export interface AccountStatus {
  * The privileges that `mysql@localhost` needs for a state transfer, as a bit mask for `mysql.global_priv`: RELOAD,
  * PROCESS, LOCK TABLES, BINLOG MONITOR and CONNECTION ADMIN.
  *
- * CONNECTION ADMIN exempts the account from `init_connect`. Otherwise, an `init_connect` statement that the account may
- * not run would make every full state transfer fail.
+ * CONNECTION ADMIN makes the account skip the user's `init_connect` statement. If the account ran that statement
+ * without the privileges for it, every full state transfer would fail.
  */
 const donorPrivileges = 2 ** 6 + 2 ** 8 + 2 ** 17 + 2 ** 20 + 2 ** 32;
 
@@ -86,7 +86,10 @@ export async function observeMariadbAccounts(guest: GaleraGuest, passwords: Pass
   };
 }
 
-/** Returns an options file with which a local client logs in as the administrator, the way a remote client does. */
+/**
+ * Returns the text of a client options file for logging in as the administrator. The client runs on the member, but
+ * connects over TCP with TLS and a password, as a remote client would.
+ */
 export const administratorClientOptions = (guest: GaleraGuest, password: string): string =>
   [
     "[client]",
@@ -106,8 +109,8 @@ interface AuthMethod {
 }
 
 /**
- * Parses a user's authentication methods from its JSON in `mysql.global_priv`. Returns the hash for each password, and
- * the plugin name for each other method.
+ * Parses a user's JSON from `mysql.global_priv`, and returns one string for each authentication method. The string is
+ * the password hash for `mysql_native_password`, and the plugin's name for any other plugin.
  */
 function parseAuthMethods(privilegesJson: string): string[] {
   if (privilegesJson.trim() === "") return [];

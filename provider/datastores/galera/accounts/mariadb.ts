@@ -21,7 +21,7 @@ const replicationSeconds = 60;
  * Creates or repairs the administrator and state transfer accounts on one member, which replicates them to the others.
  *
  * It also repairs what a restored dump may have broken:
- * - It restores root's access on members that reject root. A member that still rejects root needs a restart.
+ * - It restores root's access on members that reject root. If that fails on a member, a later step must restart it.
  * - It copies accounts that exist on only some members to all members.
  */
 export async function setUpMariadbAccounts(

@@ -4,9 +4,11 @@ import { rootSqlClientCommand, quoteSqlString } from "../sql";
 import type { GaleraGuest } from "../guest";
 
 /**
- * Finds accounts that exist on only some members, and creates them on all members. Galera replicates account
- * statements, but not the account tables. So each account's `CREATE` and `GRANT` statements are run again on a member
- * that has the account. Accounts that cannot be created are logged and not retried.
+ * Finds accounts that exist on only some members, and creates them on all members. Accounts that cannot be created are
+ * logged and not retried.
+ *
+ * Galera does not replicate the account tables, but it does replicate `CREATE USER` and `GRANT`. So this function runs
+ * those statements on a member that already has the account, and Galera repeats them on the other members.
  */
 export async function replicateMissingAccounts(guests: GaleraGuest[]): Promise<void> {
   const lists = await Promise.all(guests.map((guest) => listAccounts(guest)));

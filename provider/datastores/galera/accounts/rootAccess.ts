@@ -35,7 +35,7 @@ export const rootLoginResetFiles = (guest: GaleraGuest): string[] => [initOption
  * Restores root's access by restarting the server with `init_file`. This is MariaDB's documented way to reset a lost
  * password, and authentication stays enabled throughout. A server that is already stopped is only started.
  *
- * An interrupted run leaves the temporary files behind. They are harmless, and the next account change removes them.
+ * An interrupted run leaves the temporary files behind. They are harmless, and `setUpMariadbAccounts` removes them.
  */
 export async function restartToResetRootLogin(guest: GaleraGuest, restart: () => Promise<void>): Promise<void> {
   await guest.write(initFile, `${[...restoreLocalRootSql(guest), grantProxyToRootSql].join(";\n")};\n`);

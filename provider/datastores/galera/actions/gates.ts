@@ -13,12 +13,9 @@ import { connectToMember, type GaleraGuest } from "../guest";
 
 export type GaleraContext = RunContext<Options>;
 
-/**
- * The seconds that a long operation, such as a state transfer, may go without progress before the wait fails. If the
- * server fails to start, the wait fails at once.
- */
+/** Seconds without progress after which a long wait, such as for a state transfer, times out. */
 const stallTimeoutSeconds = 1800;
-/** The seconds that a start without a state transfer may go without progress before the wait fails. */
+/** Seconds without progress after which a server's start times out, if the start needs no state transfer. */
 export const startTimeoutSeconds = 300;
 /** Seconds allowed for a server to stop, which includes flushing a large buffer pool. systemd has the same limit. */
 export const stopTimeoutSeconds = 930;
@@ -28,7 +25,10 @@ export const abortStartTimeoutSeconds = 30;
 /** Seconds allowed for a started server to begin responding. */
 const responseTimeoutSeconds = 60;
 
-/** Returns wait options that extend the deadline for as long as there is activity on the member's volume. */
+/**
+ * Returns `waitUntil` options for a long operation. Any I/O on the member's volume counts as progress and extends the
+ * deadline.
+ */
 export const waitOptionsWhileDiskIsBusy = (guest: GaleraGuest): WaitOptions => ({
   seconds: stallTimeoutSeconds,
   log: guest.log,
@@ -60,16 +60,18 @@ interface SyncWaitOptions {
   /** Seconds without progress after which the wait fails. */
   seconds?: number;
   /**
-   * If true, the cluster must consist of exactly the given members. By default, it may also include other known
-   * members. Galera counts a joiner as soon as its state transfer begins, and an earlier run may have begun one.
+   * If true, the cluster must consist of exactly the given members. By default, the cluster's other members may be
+   * present too. One of them may be receiving a state transfer that an earlier run began, and Galera already counts
+   * such a joiner in the cluster size.
    */
   exactly?: boolean;
-  /** True if the wait follows the start of a member, and must fail when that start fails. Default: true. */
+  /** True (the default) if the `starting` member was just started. The wait then fails as soon as that start fails. */
   started?: boolean;
 }
 
 /**
- * Waits until every member in `on` reports, several times in a row, that it is Synced in the same primary component.
+ * Waits until the members named in `on` are all Synced in the same primary component, for three polls in a row.
+ * `starting` is the member that was just started. Progress messages go to its log.
  */
 export async function waitUntilSynced(
   cluster: GaleraContext,
@@ -102,8 +104,8 @@ export async function waitUntilSynced(
 }
 
 /**
- * Waits until the cluster consists of exactly these members, and all are Synced. It does not watch for a failed start.
- * Progress messages go to the log of `logGuest`.
+ * Waits until the cluster consists of exactly these members, and all are Synced. Progress messages go to the log of
+ * `logGuest`. Use `waitUntilSynced` instead after starting a member, because this wait does not detect a failed start.
  */
 export const waitUntilMembershipMatches = (
   cluster: GaleraContext,
@@ -215,7 +217,10 @@ export async function throwIfStartFailed(
   );
 }
 
-/** Returns advice if InnoDB cannot open its data. Only the operator can determine whether the data is corrupt. */
+/**
+ * Returns advice to append to an error if InnoDB cannot open its data. The cause may be a setting or corrupt data. Only
+ * the operator can tell which, so the advice covers both.
+ */
 const corruptionAdvice = ({ name }: GaleraGuest, cause: string): string =>
   cause.includes("Plugin 'InnoDB' registration as a STORAGE ENGINE failed")
     ? `. Way forward: if a setting is the cause, revert it in \`configuration\`. If the data is corrupt and other members have a copy, delete the server and the volume of ${name}, then run \`pulumi refresh\` and \`pulumi up\``

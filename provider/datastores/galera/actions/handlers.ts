@@ -43,7 +43,10 @@ async function otherServingGuests(cluster: GaleraContext, name: string): Promise
   });
 }
 
-/** Moves aside a member's data that the cluster no longer uses. */
+/**
+ * Renames a member's obsolete data directory, so that the member can join the cluster without data. The data is
+ * obsolete if the member was removed earlier, or if the operator forced a recovery from another member.
+ */
 const clean: ActionHandler = async (cluster, member, step) => {
   const guest = await connectToMember(cluster, member.name);
   await moveDataAside(guest, cluster, member, step?.argument === "given-up" ? step.argument : "left");
@@ -53,8 +56,9 @@ const clean: ActionHandler = async (cluster, member, step) => {
 const upgrade: ActionHandler = async (cluster, { name }) => upgradeSystemTables(await connectToMember(cluster, name));
 
 /**
- * Waits until all members form one Synced cluster, then records on the member's volume that it has held data. From then
- * on, the member refuses to start if its data is missing. Also enables automatic recovery from a full outage.
+ * Waits until all members form one Synced cluster, then sets `hasHadData` in the metadata file on the member's volume.
+ * With that flag set, the member refuses to start if its data is missing. Also enables automatic recovery from a full
+ * outage.
  */
 const verify: ActionHandler = async (cluster, member) => {
   const guest = await connectToMember(cluster, member.name);

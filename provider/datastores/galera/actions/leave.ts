@@ -10,8 +10,8 @@ import { connectToMember } from "../guest";
  * Removes a member from the cluster. The member shuts down gracefully, so the others reduce the cluster size and keep
  * their quorum. Its systemd unit is disabled, and its volume records that the member has left.
  *
- * All remaining members must be in the cluster both before and after the stop. Otherwise, the removed member might have
- * the only copy of the newest rows.
+ * Before and after the stop, this waits until all remaining members are in the cluster. That ensures that the removed
+ * member does not hold the only copy of the newest rows.
  */
 export const leaveCluster: ActionHandler = async (cluster, member) => {
   const guest = await connectToMember(cluster, member.name);

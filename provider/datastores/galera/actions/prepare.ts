@@ -71,7 +71,7 @@ import { connectToMember, type GaleraGuest } from "../guest";
 /** A function that performs a step on one member. */
 export type ActionHandler = (cluster: GaleraContext, member: Member, step?: Step<Action>) => Promise<void>;
 
-/** Installs the database packages on a member, together with the systemd checks that prevent unsafe starts. */
+/** Installs the database packages on a member, together with the checks that systemd runs before each start. */
 export const installDatabase: ActionHandler = async (cluster, member) => {
   const guest = await connectToMember(cluster, member.name);
   await refuseOtherVendor(guest);
@@ -99,7 +99,7 @@ export const installDatabase: ActionHandler = async (cluster, member) => {
 
 /**
  * Throws if the member was configured for the other vendor, because apt would remove that vendor's server. The preview
- * makes the same check, but Pulumi's state may lack the installed vendor after a failed run.
+ * makes the same check against Pulumi's state, but after a failed run the state may not say which vendor is installed.
  */
 async function refuseOtherVendor(guest: GaleraGuest): Promise<void> {
   const otherVendor = Object.values(vendors).find(({ name }) => name !== guest.vendor.name)!;
@@ -125,7 +125,11 @@ async function addVendorRepository(cluster: GaleraContext, member: Member): Prom
   await addAptSource(guest, repository(await versionToInstall(cluster, member, { name: server }), suite));
 }
 
-/** Adds checks to the database's systemd unit that prevent unsafe starts, and installs the scripts that they call. */
+/**
+ * Installs the checks that systemd runs before each start of the database, and the scripts that the unit calls. For
+ * example, the checks block a start if the data volume is missing, the member was evicted, or its tables need an
+ * upgrade.
+ */
 export async function installSystemdStartChecks(guest: GaleraGuest): Promise<void> {
   const vendor = guest.vendor;
   const { before, after, programs } = systemdUnitAdditions(vendor);
@@ -205,8 +209,8 @@ interface ConfigurationChange {
 }
 
 /**
- * Applies the runtime settings to a running server, and reloads its certificates for new connections. Returns false if
- * the server is down or unresponsive. For an unresponsive server, records the options that it is running with.
+ * Applies the dynamic settings to a running server, and reloads its certificates for new connections. Returns false if
+ * the server is down or unresponsive.
  */
 async function applyToRunningServer(
   guest: GaleraGuest,
@@ -216,6 +220,7 @@ async function applyToRunningServer(
   const state = await databaseUnitState(guest);
   const running = (await readFileOrEmpty(guest, runningOptionsFile)) || before;
   if (!(await wsrepStatusOf(guest))) {
+    // The caller overwrites the options file next, so record which options the unresponsive server is still using.
     if (!isUnitDown(state)) await writeOptions(guest, runningOptionsFile, running);
     return false;
   }
@@ -264,8 +269,10 @@ const writeOptions = (guest: GaleraGuest, file: string, text: string): Promise<b
   guest.write(file, text, { mode: "640", owner: "root:mysql" });
 
 /**
- * Applies the settings that a running server can change without a restart. The new options are saved to a file first,
- * because a setting may block all further connections. That file then shows which setting has to be reverted.
+ * Applies the settings that a running server can change without a restart.
+ *
+ * The new values are written to `runningOptionsFile` first, because a setting may make the server refuse all further
+ * connections. A later run can then tell from that file which setting has to be reverted.
  */
 async function applyRuntimeSettings(guest: GaleraGuest, running: string, options: string): Promise<void> {
   const restartOnlySettings = await settingsNeedingRestart(guest, changedSettings(running, options));
@@ -280,10 +287,12 @@ async function applyRuntimeSettings(guest: GaleraGuest, running: string, options
 }
 
 /**
- * Checks whether a new or rebuilt member has a different major version than `peer`, and rejects an option as unknown.
+ * Returns true if both of these hold for a new or rebuilt member:
+ * - Its major version differs from that of the member `peer`.
+ * - Its server rejects one of the options as unknown.
  *
- * Call this before starting the member. A server exits on an unknown option, but by then its data counts as upgraded,
- * and the version can no longer be reverted.
+ * Call this before starting the member. A start would also reveal the unknown option, but it marks the data with the
+ * new version first. After that, the member cannot go back to the old version.
  */
 async function versionLacksOption(
   cluster: GaleraContext,
@@ -310,8 +319,8 @@ async function versionLacksOption(
  *
  * In two cases, the error is only logged:
  * - The member's current options (`before`) cause the same error.
- * - A new member is joining a running cluster. The option may belong to a plugin that is listed in the data it will
- * get.
+ * - The member is new, and is joining a running cluster. The rejected option may belong to a plugin in `mysql.plugin`,
+ * and the member gets that table only with its state transfer.
  */
 export async function throwIfOptionsAreInvalid(
   cluster: GaleraContext,

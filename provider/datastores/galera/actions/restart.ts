@@ -32,8 +32,11 @@ import { recordTableVersionScript } from "../upgrade/tables";
 import { connectToMember, type GaleraGuest } from "../guest";
 
 /**
- * Restarts a member. If the step exists because root is locked out, it first tries to restore root's access through
- * another account. The member is then restarted, with a reset of root's access, only if that fails.
+ * Restarts a member.
+ *
+ * If the step's argument is `locked`, the goal is to restore root's login. This first tries to do so through the
+ * administrator account, without a restart. If that fails, it restarts the member with an `init_file` that resets the
+ * login.
  */
 export const restartMember: ActionHandler = async (cluster, member, step) => {
   if (step?.argument !== "locked") return stopAndStart(cluster, member, step);
@@ -50,8 +53,8 @@ export const resizeMemberServer: ActionHandler = async (cluster, member, step) =
  * Stops a member and starts it again, which applies its pending options. First waits until all members are in the
  * cluster and none is receiving a state transfer.
  *
- * Members that restart in parallel rejoin one at a time, so that no two share a donor. If one fails to rejoin, the
- * remaining ones stay down.
+ * If a step restarts several members, they stop together but rejoin one at a time, so that no two share a donor. If one
+ * fails to rejoin, the remaining ones stay down.
  */
 const stopAndStart: ActionHandler = async (cluster, member, step = { do: "restart", on: [member.name] }) => {
   const guest = await connectToMember(cluster, member.name);
@@ -100,7 +103,8 @@ async function rejoinCluster(
  * Checks whether the planned restart of an unresponsive member can be skipped. It can be skipped if the member is down,
  * or if it responds again and its settings can be applied at runtime.
  *
- * A response alone is not enough, because a server that is close to a limit responds intermittently.
+ * A response alone is not enough, because a server that is close to a limit such as `max_connections` responds only
+ * intermittently.
  */
 async function needsNoRestart(cluster: GaleraContext, member: Member): Promise<boolean> {
   const guest = await connectToMember(cluster, member.name);
@@ -109,7 +113,7 @@ async function needsNoRestart(cluster: GaleraContext, member: Member): Promise<b
   return (await databaseUnitState(guest)) !== "active";
 }
 
-/** Checks whether a server is running but does not respond to root. */
+/** Checks whether a server is running but does not answer a status query. */
 const isUnresponsive = async (guest: GaleraGuest): Promise<boolean> =>
   (await databaseUnitState(guest)) === "active" && !(await wsrepStatusOf(guest));
 
@@ -126,8 +130,8 @@ async function waitForAllMembers(cluster: GaleraContext, logGuest: GaleraGuest):
 /**
  * Waits until the members that are serving clients form one cluster, and returns their names.
  *
- * This weaker condition is enough before restarting an unresponsive member. The restart may be what repairs that
- * member, and it cannot make the cluster less available.
+ * This replaces `waitForAllMembers` before the restart of an unresponsive member. That member may not recover until it
+ * is restarted, and restarting it cannot make the cluster less available.
  */
 async function waitForServingMembers(cluster: GaleraContext, logGuest: GaleraGuest): Promise<string[]> {
   const present = await findServingMembers(cluster, allMemberNames(cluster));
@@ -136,19 +140,19 @@ async function waitForServingMembers(cluster: GaleraContext, logGuest: GaleraGue
   return present;
 }
 
-/**
- * Changes the flavor of a stopped member's server. The systemd unit is disabled first, so that the reboot does not
- * start the database. A single-member cluster needs a bootstrap instead of a normal start.
- */
+/** Changes the flavor of a stopped member's server. */
 async function resizeStoppedServer(cluster: GaleraContext, member: Member): Promise<void> {
   const guest = await connectToMember(cluster, member.name);
+  // The resize reboots the server. The database must not start at that boot, because the caller may have to bootstrap
+  // it, as in a single-member cluster.
   await guest.run(`systemctl disable --quiet ${guest.vendor.unit}`);
   await cluster.resize!(member);
 }
 
 /**
- * Starts a member without bootstrapping, while no other member is known to be serving. If the unresponsive members
- * still form a cluster, this member joins it. Otherwise it stays non-Primary, which is not treated as an error.
+ * Starts a member without bootstrapping, while no other member is known to be serving. The other members may be
+ * unresponsive but still form a cluster, and then this member joins it. If there is no cluster to join, this member
+ * stays non-Primary, which is not treated as an error.
  */
 async function startWithoutServingPeers(cluster: GaleraContext, { name }: Member): Promise<void> {
   // A resize reboots the server, so the earlier connection to the guest is no longer valid.

@@ -31,8 +31,8 @@ const isBelow = (parents: string[], path: string): boolean => parents.some((plac
 const zoneinfoFolder = "/usr/share/zoneinfo";
 
 /**
- * The settings whose folder must exist for the server to start. The other path settings, such as `slow_query_log_file`,
- * only lose their effect if the folder is missing.
+ * The settings whose folder must exist for the server to start. With the other path settings, such as
+ * `slow_query_log_file`, the server still starts if the folder is missing, but the setting has no effect.
  */
 const settingsRequiringFolder = new Set("aria_log_dir_path log_bin log_bin_index tmpdir".split(" "));
 
@@ -71,11 +71,11 @@ fi`);
 }
 
 /**
- * Makes sure that a member's time zone tables contain a named time zone. Returns a description of the problem, or
- * undefined on success.
+ * Makes sure that a member's time zone tables contain a named time zone, because the server does not start if its
+ * `default_time_zone` is missing from them. Returns a description of the problem, or undefined on success.
  *
- * A running server loads the tables from the system's zoneinfo files. A stopped member cannot load them, and would not
- * start without the zone. `willReceiveData` is true if a member without data will get the tables from a donor.
+ * On a running MariaDB server, this loads the tables from the system's zoneinfo files if needed. On a stopped member,
+ * it can only check. `willReceiveData` is true if a member without data will get the tables from a donor.
  */
 async function ensureTimeZone(guest: GaleraGuest, zone: string, willReceiveData: boolean): Promise<string | undefined> {
   const file = posix.join(zoneinfoFolder, zone);
@@ -111,8 +111,10 @@ const manualTimeZoneInstructions = (guest: GaleraGuest): string | undefined =>
     : undefined;
 
 /**
- * Searches a stopped member's data for a time zone. Returns `known` if it is there, `none` if the member has no data,
- * and otherwise an empty string.
+ * Searches a stopped member's data files for a time zone. Returns one of:
+ * - `"known"`: the data contains the time zone.
+ * - `""`: the data does not contain it.
+ * - `"none"`: the member has no data.
  */
 async function findTimeZoneInData(guest: GaleraGuest, zone: string): Promise<string> {
   const table = `${dataPath}/${guest.vendor.zones.file}`;
@@ -148,7 +150,7 @@ async function refuseImmutableChange(guest: GaleraGuest, before: string, options
 
 /**
  * Creates the folders and loads the time zone that the settings need, because a server may fail to start without them.
- * Throws an error that names each setting for which this fails.
+ * Throws an error that names each setting whose folder or time zone is still unusable.
  *
  * In two cases, the problem is only logged:
  * - The setting is already in the member's current options (`before`).

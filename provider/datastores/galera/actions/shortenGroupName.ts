@@ -4,8 +4,9 @@ import { galeraGroupName } from "../settings/groupName";
 import { executeSqlAsRoot, querySqlAsRoot } from "../sql";
 
 /**
- * Shortens `wsrep_cluster_name` if it is too long for other members to join. This applies only while exactly one member
- * is running. The data and its state UUID are kept, but client connections are closed.
+ * Shortens a `wsrep_cluster_name` that exceeds Galera's limit of 32 bytes, because no member can join a cluster with
+ * such a name. Does nothing unless exactly one member is running. The data and its state UUID are kept, but client
+ * connections are closed.
  */
 export async function shortenWsrepClusterName(context: GaleraContext, running: string[]): Promise<void> {
   const { cluster } = context.spec.owner;

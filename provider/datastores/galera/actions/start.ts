@@ -42,11 +42,11 @@ const requireDataScript = sh`
 [ -s ${dataPath}/ibdata1 ] || { echo "no data in ${dataPath}" >&2; exit 1; }`;
 
 /**
- * A shell script that restores the state UUID in grastate.dat after a crash during DDL. It takes the UUID from the
- * position that InnoDB recovered. Otherwise, the bootstrap would generate a new UUID.
+ * A shell script that restores the state UUID in grastate.dat, which a crash during DDL leaves without one. Without the
+ * UUID, the bootstrap would generate a new one. The script takes it from the Galera position that InnoDB recovered.
  *
- * The script also deletes the gcache, so that no member joins by incremental transfer (IST). After such a crash, the
- * data may contain one statement more than its seqno says.
+ * After such a crash, the data may include the DDL statement although the recovered seqno does not. An incremental
+ * transfer (IST) would miss that statement, so the script deletes the gcache to force full state transfers.
  */
 export const restoreStateUuidScript = `if [ ! -e ${dataPath}/${accountsPendingFlagFile} ] && ${stateUuidMissingShellTest}; then
   history=$(grep -oE '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}:[0-9]+' ${recoveredPositionFile} | tail -n 1 | cut -d : -f 1) || { echo "nobody tells to which history these data belong" >&2; exit 1; }
@@ -95,8 +95,9 @@ export const startSingleMemberCluster = (cluster: GaleraContext, member: Member)
 /**
  * Bootstraps the cluster on one member. Throws if any member is already running.
  *
- * `prepareDataScript` returns the shell commands that create or check the member's data. `abandonedJson` is set if the
- * operator forced a recovery from this member. It is a JSON object whose keys are the members whose data is given up.
+ * - `prepareDataScript` returns the shell commands that create or check the member's data.
+ * - `abandonedJson` is set only if the operator forced a recovery from this member. It is a JSON object whose keys name
+ * the other members whose data the cluster will no longer use.
  */
 async function startCluster(
   cluster: GaleraContext,
@@ -140,10 +141,12 @@ async function refuseIfAnyMemberIsUp(cluster: GaleraContext): Promise<void> {
 }
 
 /**
- * Records on the members' volumes that the operator forced a recovery from one member, giving up the data of others. It
- * runs before the bootstrap, so that the run after an interruption still knows which data to move aside.
+ * Records on the members' volumes that the operator forced a recovery from `member`, and abandoned the data of the
+ * members in `abandonedJson`. Call this before the bootstrap, so that the next run knows which data to move aside even
+ * if this run is interrupted.
  *
- * Those other members do not start at boot until their data is moved, because joining the cluster would erase it.
+ * The record also keeps a member with abandoned data from starting at boot, because joining the cluster would erase
+ * that data.
  */
 async function recordForcedRecovery(cluster: GaleraContext, member: Member, abandonedJson: string): Promise<void> {
   const { spec, leaving } = cluster;

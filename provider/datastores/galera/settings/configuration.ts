@@ -42,8 +42,8 @@ export const accountsPendingFlagFile = "unsecured";
  */
 export const memberEvictedFlagFile = "differs-from-others";
 /**
- * A file that only a state transfer recreates, so it reveals whether one took place. The path is relative to the
- * volume's root.
+ * A file that every full state transfer recreates. The start checks use it to tell whether the member has received a
+ * transfer that is not yet flushed to disk. The path is relative to the volume's root.
  */
 export const stateTransferIndicatorFile = `${dataDirectoryName}/ibdata1`;
 /** The file in which `mariadb-upgrade` records the version of the system tables. */
@@ -67,7 +67,7 @@ export const sha256 = (text: string): string => createHash("sha256").update(text
 
 /**
  * Returns a hash of `restartTrigger`, `upgradeTrigger` and `gcacheSize`. The hash goes into the options file, so that a
- * change to any of them restarts the member without revealing their values.
+ * change to any of them changes the file and restarts the member. Hashing keeps the triggers' values out of the file.
  */
 function restartHash({ restartTrigger, upgradeTrigger, gcacheSize }: Options): string | undefined {
   const reasons = [
@@ -81,8 +81,9 @@ function restartHash({ restartTrigger, upgradeTrigger, gcacheSize }: Options): s
 /**
  * Renders a member's options file. The file includes a hash of the trusted CAs, and contains no secrets.
  *
- * `currentText` is the member's existing file. Earlier releases of this package wrote the group name and some settings
- * differently. Such lines are kept as they are, so that upgrading the package does not change the file.
+ * `currentText` is the member's existing file. Earlier releases of this package formatted `wsrep_cluster_name` and some
+ * settings differently. A line that `currentText` has in the old format is kept, so that upgrading the package does not
+ * change the file.
  */
 export function renderOptionsFile(
   spec: ClusterSpec<Options>,

@@ -67,7 +67,7 @@ const dynamicInMariadb = new Set(
     .split(/\s+/),
 );
 
-/** The options whose system variable has a different name. */
+/** Maps an option to its system variable, where the two names differ. */
 const variableNames: Record<string, string> = { default_time_zone: "time_zone" };
 
 /** Returns the name of the system variable for an option. */

@@ -5,11 +5,13 @@ import { optionNameWithoutPrefixes, stripQuotes } from "./spelling";
 import type { GaleraGuest } from "../guest";
 
 /**
- * The options that cannot change after the data directory is initialized, with their defaults. With another page size,
- * the server cannot open the data. With another `lower_case_table_names`, it cannot find tables with capital letters.
+ * The options that cannot change after the data directory is initialized, with their defaults. If `innodb_page_size`
+ * changes, the server cannot open the data. If `lower_case_table_names` changes, it cannot find tables whose names have
+ * capital letters.
  *
- * All other InnoDB and Aria options were tested on 10.11 and 11.8. The undo tablespace count and the checksums can
- * change later. Aria's block size must always be the default, because `mariadb-backup` cannot copy its files otherwise.
+ * Tests of all other InnoDB and Aria options on 10.11 and 11.8 found no more that belong here:
+ * - The undo tablespace count and the checksum settings can change later.
+ * - `aria_block_size` must always be the default, because `mariadb-backup` cannot copy Aria files with any other size.
  */
 const immutableDefaults: Record<string, string> = { innodb_page_size: "16K", lower_case_table_names: "0" };
 

@@ -169,8 +169,9 @@ export const isDynamicProviderOption = (setting: string): boolean => allowedOpti
 export const providerOptionDefault = (setting: string): string => allowedOptions.get(setting)!.defaultValue;
 
 /**
- * Returns the system variable for a provider option. A server with the `wsrep_provider` plugin, which MariaDB 11.8
- * loads by default, has one variable for each option and rejects changes to `wsrep_provider_options`.
+ * Returns the name of the system variable for a provider option, such as `wsrep_provider_gcs_fc_limit`. These variables
+ * exist on servers with the `wsrep_provider` plugin, which MariaDB 11.8 loads by default. Such a server rejects changes
+ * to `wsrep_provider_options`, so each option must be set through its own variable.
  */
 export const variableNameOfProviderOption = (key: string): string => `wsrep_provider_${key.replaceAll(".", "_")}`;
 

@@ -256,7 +256,8 @@ async function valuesAtNextStart(
  * Returns the values that the given variables would have if the server started now. Unknown variables are omitted, and
  * booleans are returned as ON or OFF.
  *
- * `server` is the shell command that runs the server program, and `input` is that command's standard input.
+ * `server` is a shell command that runs mysqld, to which this function appends `--help --verbose`. `input` is that
+ * command's standard input.
  */
 export async function queryStartupValues(
   guest: GaleraGuest,
@@ -305,12 +306,13 @@ export async function addInstalledPluginsToOptions(guest: GaleraGuest, options: 
 }
 
 /**
- * Returns a shell script that runs the server program with trial options, which it reads from standard input. The
- * caller appends flags such as `--help --verbose`.
+ * Returns a shell script that runs mysqld with options that are not installed yet, in order to check them. The script
+ * reads the options from standard input. The caller appends flags such as `--help --verbose`.
  *
- * The trial options replace this package's options file for that one process, and the image's own option files still
- * apply. If a server is already running, the script uses a temporary data directory, because a second server would
- * report the open tables as corrupt.
+ * - Only that mysqld process sees the options, in place of this package's options file.
+ * - The image's own option files still apply.
+ * - If a server is already running, the script uses a temporary data directory, because a second server would report
+ * the open tables as corrupt.
  */
 export function runMysqldWithOptionsScript(guest: GaleraGuest): string {
   const { daemon, optionsFile } = guest.vendor;

@@ -36,7 +36,7 @@ const booleanOptions = new Set(
     .split(/\s+/),
 );
 
-/** Options that can be turned on and off but do not accept `true`. MariaDB either rejects it or reads it as 0. */
+/** Options that work as on/off switches but do not accept the value `true`. MariaDB rejects it or reads it as 0. */
 const optionsWithoutTrue = new Set(
   `
   delay_key_write event_scheduler innodb_doublewrite innodb_encrypt_tables innodb_fast_shutdown
@@ -57,8 +57,8 @@ const fileOptionOnLines = new Map([
 ]);
 
 /**
- * Matches one prefix that MariaDB accepts before an option name. Prefixes can be combined. All except `loose` change
- * the option's meaning.
+ * Matches the first prefix of an option name, such as `skip_` in `skip_slow_query_log`. A name can have several
+ * prefixes. All except `loose_` change the option's meaning.
  */
 const prefixes = /^(?:(loose)_|(skip|disable|enable|maximum|autoset)_)/;
 
@@ -106,7 +106,7 @@ function fileOptionLine(name: string, text: string): string | undefined {
   return fileOptionOnLines.has(name) && offPattern.test(text) ? `skip_${name}` : undefined;
 }
 
-/** Returns a pattern for the boolean words that MariaDB does not accept for an option. */
+/** Returns a pattern for the spellings of a boolean, such as `true` or `yes`, that MariaDB misreads for this option. */
 function unsupportedBooleans(name: string): RegExp {
   if (optionsWithoutTrue.has(name)) return /^(true|false)$/i;
   return booleanOptions.has(name) ? /^(yes|no)$/i : /(?!)/;

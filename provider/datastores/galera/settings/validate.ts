@@ -5,7 +5,8 @@ import type { GaleraGuest } from "../guest";
  * Asks the installed server whether it would start with these options. Returns an error message if it would not, and
  * logs its warnings.
  *
- * Only the server can decide this, because the image's own option files may load plugins with further options.
+ * A built-in list of valid options would not be enough, because the image's own option files may load plugins that add
+ * more options.
  */
 export async function validateOptionsOnServer(guest: GaleraGuest, text: string): Promise<string | undefined> {
   const validate = async (options: string) =>

@@ -19,14 +19,15 @@ const [versionFile, legacyVersionFile] = [upgradeInfoFile, legacyUpgradeInfoFile
   (file) => `${dataPath}/${file}`,
 ) as [string, string];
 /**
- * Returns a shell condition that holds if the tables are not older than the installed server's major version. `atLeast`
- * is the dpkg comparison operator. With `ge-nl`, the condition also holds if no table version is recorded.
+ * Returns a shell condition that holds if the tables were created or upgraded by the installed major version, or a
+ * newer one. `atLeast` is the dpkg comparison operator. It decides the result if `mariadb_upgrade_info` is missing:
+ * `ge` gives false, and `ge-nl` gives true.
  */
 const tablesMatchServer = (atLeast: "ge" | "ge-nl"): string =>
   `dpkg --compare-versions "$(cat ${versionFile} 2>/dev/null || cat ${legacyVersionFile} 2>/dev/null || true)" ${atLeast} "$(${printMajorVersionScript("mariadb-server")} || true)"`;
 /**
- * A shell condition that holds if the member has no data, or if a full state transfer will replace its data because it
- * has no state UUID.
+ * A shell condition that holds if the member has no data, or has no state UUID. Without a state UUID, a full state
+ * transfer will replace the data.
  */
 const hasNoDataToKeep = `[ ! -e ${dataPath}/${stateTransferIndicatorFile.split("/")[1]!} ] || ${stateUuidMissingShellTest}`;
 /** A shell condition that holds if no table needs an upgrade. Tables with no recorded version count as outdated. */
@@ -122,7 +123,8 @@ export async function upgradeTablesOffline(guest: GaleraGuest): Promise<boolean>
 
 /**
  * A shell script that upgrades the system tables of a running server if needed. If a table is still outdated
- * afterwards, the script records the table version as 0.0 and fails. The next run or start then retries the upgrade.
+ * afterwards, the script fails. It then writes version 0.0 to `mariadb_upgrade_info`, so that the tables count as
+ * outdated and the upgrade is retried.
  */
 const onlineUpgradeScript = `set -o pipefail
 ${repairCrashUnsafeTables()}
@@ -184,12 +186,15 @@ const waitForUpgradeToEnd = (guest: GaleraGuest): Promise<void> =>
   );
 
 /**
- * A shell command that records the tables' version if it is not recorded yet. It runs before a new version is
- * installed.
+ * A shell command that writes the installed major version to `mariadb_upgrade_info`, if that file is missing. It runs
+ * before a new version is installed, so that the tables are later recognized as outdated.
  */
 export const recordTableVersionScript = `[ ! -e ${dataPath} ] || [ -s ${versionFile} ] || [ -s ${legacyVersionFile} ] || printf %s "$(${printMajorVersionScript("mariadb-server")})" >${versionFile}`;
 
-/** A script that the member's unit runs before each start. It blocks an automatic start with outdated tables. */
+/**
+ * A script that systemd runs before each start. It keeps the server from starting at boot if its tables are from an
+ * older major version, because the provider must upgrade them first.
+ */
 export const blockStartIfTablesOutdated = {
   path: "/usr/local/lib/datastores/tables-are-upgraded",
   text: `#!/bin/sh

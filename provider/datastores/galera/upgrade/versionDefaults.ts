@@ -9,7 +9,8 @@ import { executeSqlAsRoot, quoteSqlString } from "../sql";
 import { connectToMember, type GaleraGuest } from "../guest";
 
 /**
- * The one setting whose default is always overridden, so that each character set keeps its old default collation.
+ * A setting that stays overridden even after an upgrade has finished. It is set to an empty value, so that each
+ * character set keeps its old default collation.
  *
  * MariaDB 11.8's default makes members diverge. `ALTER TABLE … CONVERT TO CHARACTER SET utf8mb4` would choose
  * utf8mb4_uca1400_ai_ci on the member that receives the statement, but utf8mb4_general_ci on all others.
@@ -57,7 +58,8 @@ interface DefaultsStatus {
  * - Once all members are upgraded, a running member switches to its own version's defaults, without a restart.
  * - A stopped member copies the defaults that the other members use.
  *
- * An existing cluster that has no file for these defaults gets one only when its members have different versions.
+ * The defaults are written to `versionDependentOptionsFile`. If a running cluster does not have that file yet, it is
+ * not created until the members have different versions.
  */
 export async function alignDefaultsAcrossVersions(
   cluster: GaleraContext,
@@ -86,8 +88,8 @@ export async function alignDefaultsAcrossVersions(
 }
 
 /**
- * Returns the other members whose versions must be considered. Members that are being removed are included as long as
- * they serve clients.
+ * Returns the other members with which this member must share its defaults. Members that are being removed are included
+ * as long as they serve clients.
  */
 async function relevantPeers(cluster: GaleraContext, name: string): Promise<string[]> {
   const leaving = await findServingMembers(cluster, memberNamesOf({ members: cluster.leaving }));
@@ -108,8 +110,9 @@ function findDefaultsSource(
 }
 
 /**
- * Switches a member to the default settings of its own major version. A comment in the options file marks the switch as
- * pending until the running server has the new values. After an interruption, the next run sees it and finishes.
+ * Switches a member to the default settings of its own major version. `pendingMarker` stays in the options file until
+ * the running server has the new values. If this run is interrupted, the next run finds the marker and finishes the
+ * switch.
  */
 async function useOwnVersionDefaults(guest: GaleraGuest, isRunning: boolean): Promise<void> {
   await writeSettings(guest, new Map(), isRunning);

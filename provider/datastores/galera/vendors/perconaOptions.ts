@@ -17,8 +17,8 @@ const managedSettings: Record<string, string> = {
 };
 
 /**
- * Options of 8.0 that keep MySQL 8.4 from starting
- * (dev.mysql.com/doc/mysqld-version-reference/en/optvar-changes-8-4.html).
+ * The options that MySQL 8.4 removed. It does not start if one of them is set.
+ * Source: dev.mysql.com/doc/mysqld-version-reference/en/optvar-changes-8-4.html
  */
 export const optionsRemovedIn84 = `
   admin_ssl avoid_temporal_upgrade binlog_transaction_dependency_tracking character_set_client_handshake

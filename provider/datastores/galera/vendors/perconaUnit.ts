@@ -8,8 +8,9 @@ interface UnitScript {
 }
 
 /**
- * A script that recovers the server's start position and passes it to systemd. It wraps Percona's own script, which
- * reads the data directory and fails if the member has no data yet.
+ * A script that recovers the Galera position (state UUID and seqno) of the data, and passes it to the server through
+ * systemd's environment. It wraps Percona's own recovery script, and skips it on a member without data, where it would
+ * fail.
  */
 const startPositionScript: UnitScript = {
   path: "/usr/local/lib/datastores/note-position",
@@ -39,8 +40,8 @@ exit $ended
 };
 
 /**
- * systemd unit lines that make Percona XtraDB Cluster start the way MariaDB does. A member can then join with one-time
- * options, and the same unit can bootstrap a cluster.
+ * systemd unit lines that make Percona XtraDB Cluster start the way MariaDB does. The provider can then pass extra
+ * flags for a single start in `MYSQLD_OPTS`, and can bootstrap a cluster with the same unit.
  *
  * They replace Percona's own pre-start commands (`build-ps/debian/extra/mysql.service`), which have two problems:
  * - They initialize data on a member that should receive it from a donor.
@@ -55,8 +56,9 @@ const startLines = [
 ];
 
 /**
- * systemd unit lines that clear Percona's own `ExecStartPre` and `ExecStop`. Its `ExecStop` would stop the server
- * before this package can ask whether the member was evicted. systemd stops the server anyway.
+ * systemd unit lines that clear Percona's own `ExecStartPre` and `ExecStop`. Percona's `ExecStop` would stop the server
+ * before this package can ask it whether the member was evicted. That command is not needed, because systemd stops the
+ * server with a signal.
  */
 const resetLines = ["ExecStartPre=", "ExecStop="];
 

@@ -1,6 +1,6 @@
 import type { AptSource } from "../../../guest/aptSources";
 
-/** The names and behavior that differ between the vendors of Galera servers. */
+/** Describes one distribution of Galera (MariaDB or Percona): its packages, programs, files and behavior. */
 export interface Vendor {
   name: "mariadb" | "percona";
   /** The product name, for messages. */
@@ -13,7 +13,7 @@ export interface Vendor {
    * Name prefixes of the packages that must have the same version on all members: the server and its transfer tools.
    */
   families: string[];
-  /** The server's interdependent packages, as patterns for apt preferences. */
+  /** Name patterns of the packages that apt must pin to the same version as the server, because they depend on it. */
   related: string[];
   /** The systemd unit that runs the server. */
   unit: string;
@@ -28,13 +28,14 @@ export interface Vendor {
   /** The table of accounts. */
   users: string;
   /**
-   * The vendor's other systemd units. They are masked, because they would take the port or run an unmonitored server.
+   * The vendor's other systemd units. They are masked, because they would occupy port 3306 or start a server that this
+   * package does not monitor.
    */
   masked: string[];
   /**
    * The SQL statements that begin each of the provider's sessions. They override global settings meant for clients:
    * - `sql_mode` is fixed, so that statements keep their meaning and `GRANT` cannot create a user without a password.
-   * - Query limits are lifted, because a limit could block the statement that removes it.
+   * - Query limits are lifted, because a strict limit could keep the provider from changing that same limit.
    * - Reads do not wait for replication, so that a lagging member can be diagnosed.
    */
   sessionStart: string;
@@ -52,7 +53,10 @@ export interface Vendor {
   memory: number;
   /** Returns the vendor's apt repository, if Debian lacks its packages. The version defaults to the newest. */
   repository?(version: string | undefined, suite: string): AptSource;
-  /** True if the server upgrades its tables by itself, and every version creates identical tables. */
+  /**
+   * True if a major upgrade needs no extra steps from the provider: the server upgrades its own tables, and members
+   * with different versions need no common defaults (see upgrade/versionDefaults.ts).
+   */
   upgradesItself: boolean;
 }
 
