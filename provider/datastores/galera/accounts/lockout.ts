@@ -36,7 +36,7 @@ export function planLockoutRecovery(statuses: Statuses, locked: string[], unit: 
   if (startable !== undefined)
     return [restartStep(startable, "it is down, and the other members reject logins"), secureStep(startable)];
   throw new Refused(
-    "cannot restart a member that rejects logins unless all other members are running",
+    "must have all other members running before restarting a member that rejects logins",
     describeMembers(statuses),
     `run \`sudo systemctl restart ${unit}\` on ${notRunning.join(", ")}, then \`pulumi refresh\` and \`pulumi up\``,
   );

@@ -128,7 +128,7 @@ function createResponseCheck(starting: GaleraGuest): (views: MemberView[]) => Pr
     silentSince = isSilent ? (silentSince ?? Date.now()) : undefined;
     if (silentSince === undefined || Date.now() - silentSince <= responseTimeoutSeconds * 1000) return;
     throw new Error(
-      `${starting.vendor.title} on ${starting.name} has started but does not respond to root: ${(await queryWsrepStatus(starting)).why}. If a setting is the cause, revert it in \`configuration\`, then run \`pulumi refresh\` and \`pulumi up\``,
+      `${starting.vendor.title} on ${starting.name} has started but does not respond to queries from root@localhost: ${(await queryWsrepStatus(starting)).why}. If a setting is the cause, revert it in \`configuration\`, then run \`pulumi refresh\` and \`pulumi up\``,
     );
   };
 }

@@ -333,7 +333,7 @@ export async function throwIfOptionsAreInvalid(
   const others = before === "" ? await findServingMembers(cluster, allMemberNames(cluster)) : [];
   if (others.length > 0 && (await versionLacksOption(cluster, guest, others[0]!, options)))
     throw new Error(
-      `${rejection}. You can still revert \`version\` and \`image\` instead, because the data has not been upgraded yet`,
+      `${rejection}. Or revert \`version\` and \`image\`, which is still possible because the data has not been upgraded yet`,
     );
   const isTolerated = before === "" ? others.length > 0 : (await validateOptionsOnServer(guest, before)) === rejection;
   if (!isTolerated) throw new Error(rejection);

@@ -177,6 +177,6 @@ export async function ensureSettingPrerequisites(
   const refused = [...problems].filter(([setting]) => isRefused(setting)).map(formatProblem);
   if (refused.length > 0)
     throw new Error(
-      `${refused.join("; ")}. Change the value, or create the folder on the member. Only folders below ${managedLocations.join(" or ")} are created automatically. If a time zone file is missing, install the tzdata package`,
+      `${refused.join("; ")}. Change the value, or create the folder on the member (only folders below ${managedLocations.join(" or ")} are created automatically). For a missing time zone file, install the tzdata package`,
     );
 }

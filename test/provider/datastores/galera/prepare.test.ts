@@ -143,7 +143,7 @@ describe("galera: a member that comes back with another major version", () => {
     const { answer } = await judged("11.8", "server_audit.so\n");
     match(
       answer,
-      /^MariaDB on db-2 would not start with this configuration: unknown variable 'max_tmp_tables=32'\. Fix it in `configuration`\. You can still revert `version` and `image` instead, because the data has not been upgraded yet$/,
+      /^MariaDB on db-2 would not start with this configuration: unknown variable 'max_tmp_tables=32'\. Fix it in `configuration`\. Or revert `version` and `image`, which is still possible because the data has not been upgraded yet$/,
     );
   });
 
