@@ -43,7 +43,7 @@ describe("a Redis cluster that lost data of its own, on real guests", function (
         await started([primary, replica]);
         await fixture.refresh();
         const refusal = await fixture.refused(["preview"]);
-        match(refusal, /refused: cannot reassign slots whose keys are missing/);
+        match(refusal, /refused: cannot change the cluster while the keys of some slots are missing/);
         await followed(refusal);
         await fixture.refresh();
         match(
@@ -77,7 +77,7 @@ describe("a Redis cluster that lost data of its own, on real guests", function (
     await started(both);
     await fixture.refresh();
     const refusal = await fixture.refused(["preview"]);
-    match(refusal, /refused: cannot reassign slots whose keys are missing/);
+    match(refusal, /refused: cannot change the cluster while the keys of some slots are missing/);
     await followed(refusal);
     await fixture.refresh();
     match(

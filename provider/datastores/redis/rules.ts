@@ -58,8 +58,8 @@ const membersFormOneCluster: Rule = ({ counted }) => {
   const unknownOwners = memberNamesWhere(inCluster, ({ id, slots }) => slots !== "" && !isKnownToAll(id));
   if (unknownOwners.length === 0) return undefined;
   return new Refused(
-    "cannot change the cluster while some members do not know all slot owners",
-    `not every member knows ${unknownOwners.join(", ")}: ${describeMembers(counted)}`,
+    "cannot change the cluster while a primary is unknown to some members",
+    `CLUSTER NODES on some members does not list ${unknownOwners.join(", ")}: ${describeMembers(counted)}`,
     "the members may still be connecting, so run `pulumi up` again. If the error persists, the members form two separate clusters. Stop the servers of the cluster that you do not want, and move their data aside",
   );
 };
@@ -110,9 +110,9 @@ const everySlotHasItsData: Rule = ({ counted, forgotten }) => {
   const hadData = counted.some(([, status]) => "hasHadData" in status && status.hasHadData);
   if (!hadData && forgotten.length === 0) return undefined;
   return new Refused(
-    "cannot reassign slots whose keys are missing",
+    "cannot change the cluster while the keys of some slots are missing",
     `no member serves slots ${formatSlots(unserved)}: ${describeMembers(counted)}`,
-    `bring back a member of their shard with its data${describeManualRecovery(counted, unserved)}. Then run \`pulumi refresh\` and \`pulumi up\``,
+    `bring back a member that has the data of these slots${describeManualRecovery(counted, unserved)}. Then run \`pulumi refresh\` and \`pulumi up\``,
   );
 };
 
@@ -245,7 +245,7 @@ export function checkMoveTargetsHaveMemory(
   return new Refused(
     "cannot move keys to a member that lacks the memory for them",
     overLimit.join("; "),
-    "keep more shards, or first give the members more memory (`maxMemory` or `flavor`) in a separate `pulumi up`",
+    "set `shards` to a higher number, or first give the members more memory (`maxMemory` or `flavor`) in a separate `pulumi up`",
   );
 }
 

@@ -54,8 +54,8 @@ async function meetCluster(cluster: RedisContext, member: Member, guest: Guest):
   const inCluster = [...views].filter(([name, { nodes }]) => name !== member.name && nodes.length > 1);
   if (inCluster.length === 0)
     throw new Refused(
-      "cannot join a member to a cluster that is not running",
-      "no other member is in a cluster",
+      "cannot add a member to a cluster that is not running",
+      "all other members are unresponsive or have not joined the cluster",
       "run `pulumi up` again to plan from the current state",
     );
   // Check both directions. A member that lost power just after CLUSTER MEET may have saved no nodes, and then ignores

@@ -43,7 +43,7 @@ export async function refuseToRestartPrimary({ cluster, guest, step }: MemberSto
   if (candidate === undefined) return views;
   throw new Refused(
     "cannot restart a primary before another member of its shard has taken over",
-    `${guest.name} is the primary instead of ${candidate}, because a failover happened after the plan was made`,
+    `${guest.name} is the primary and ${candidate} is not, because a failover happened after the plan was made`,
     replanRemedy,
   );
 }

@@ -213,7 +213,7 @@ describe("redis steps", () => {
         const all = guests([], { alone: six });
         await rejects(done("join", all, "db-2-2"), {
           name: "Refused",
-          message: /cannot join a member to a cluster that is not running/,
+          message: /cannot add a member to a cluster that is not running/,
         });
         deepEqual(all.ran, []);
       }));
@@ -438,7 +438,7 @@ describe("redis steps", () => {
         const all = guests(six);
         await rejects(done("restart", all, "db-2-1"), {
           name: "Refused",
-          message: /Seen: db-2-1 is the primary instead of db-2-2/,
+          message: /Seen: db-2-1 is the primary and db-2-2 is not/,
         });
         deepEqual(all.ran, []);
       }));

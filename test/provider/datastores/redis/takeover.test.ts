@@ -374,7 +374,7 @@ describe("resizing a Redis primary whose replica is still loading its data", fun
       );
       await lab.settled();
       equal(await lab.ask("db-1-2", "DBSIZE"), 350);
-      match(refused, /db-1-1 is the primary instead of db-1-2, because a failover happened after the plan was made/);
+      match(refused, /db-1-1 is the primary and db-1-2 is not, because a failover happened after the plan was made/);
     } finally {
       await lab.end();
     }
