@@ -68,6 +68,7 @@ export function readBooleanSettingOrEnv(
   if (/^(1|t|T|true|TRUE|True)$/.test(value)) return true;
   if (/^(0|f|F|false|FALSE|False)$/.test(value)) return false;
   throw new Error(
-    `${variable} must be true or false${setting === undefined ? "" : ", and so must the corresponding OpenStack provider setting"}: correct it, or unset it`,
+    `${setting === undefined ? "" : "the OpenStack provider setting for "}${variable} must be true or false: ` +
+      "correct it, or unset it",
   );
 }

@@ -180,7 +180,7 @@ function refuseLostVolumes(change: Change): void {
     throw new Refused(
       "cannot replace a member's volume without replacing its server",
       `${swapped.join(", ")} would get a new volume on the existing server`,
-      `add ${swapped[0]} to \`replace\`. If it is already listed, remove it, run \`pulumi up\`, then add it again`,
+      `add ${swapped[0]} to \`replace\`. If it is already listed, first run \`pulumi up\` without that entry`,
     );
   if (wanted.length === 1 && replace.some((name) => !keepsVolume(change, name)))
     throw new Refused(
