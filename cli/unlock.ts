@@ -1,9 +1,9 @@
 import { errorMessage } from "../provider/errors";
 import {
-  readLockHolder,
+  readGuestLockStatus,
   forceUnlockGuest,
   type CommandHoldingLock,
-  type LockHolder,
+  type GuestLockStatus,
 } from "../provider/guest/lockHolder";
 import { sh } from "../provider/guest/shell";
 import type { Outputs } from "../provider/document/inputs";
@@ -30,7 +30,7 @@ export async function inspectOrReleaseLocks(
     const results = await Promise.all(
       members.map(async ({ name }) => {
         try {
-          return describeLock(await (force ? forceUnlockGuest : readLockHolder)(await guests.reach(name)), force);
+          return describeLock(await (force ? forceUnlockGuest : readGuestLockStatus)(await guests.reach(name)), force);
         } catch (error) {
           return { lines: [`cannot check the lock: ${errorMessage(error)}`], free: false };
         }
@@ -52,7 +52,7 @@ function forceUnlockHint(cluster: string, where: StackLocation): string {
   return `A lease expires 30 s after its run ends, unless one of the run's commands is still running.\nTo remove the leases and terminate those commands now, which also stops an active run:\n  ${command}`;
 }
 
-function describeLock({ lease, commands }: LockHolder, force: boolean): UnlockResult {
+function describeLock({ lease, commands }: GuestLockStatus, force: boolean): UnlockResult {
   const isAlive = lease !== undefined && lease.seconds > 0;
   const lines = commands.map((command) => describeCommand(command, force));
   if (lease) lines.unshift(describeLease(lease, force));
@@ -62,7 +62,7 @@ function describeLock({ lease, commands }: LockHolder, force: boolean): UnlockRe
   };
 }
 
-function describeLease({ title, seconds }: NonNullable<LockHolder["lease"]>, force: boolean): string {
+function describeLease({ title, seconds }: NonNullable<GuestLockStatus["lease"]>, force: boolean): string {
   if (force) return `removed the lease of ${title}`;
   return seconds > 0 ? `held by ${title}; the lease expires in ${seconds} s` : `free; expired lease of ${title}`;
 }

@@ -4,12 +4,12 @@ import * as pulumi from "@pulumi/pulumi";
  * Returns the alias URNs that the Pulumi SDK computed for a resource, including the ones inherited from its parents.
  * The SDK keeps them in a private field.
  */
-export const resourceAliasUrnsOf = (resource: pulumi.Resource): pulumi.Input<string>[] =>
+export const aliasUrnsOf = (resource: pulumi.Resource): pulumi.Input<string>[] =>
   (resource as { __aliases?: pulumi.Input<string>[] }).__aliases ?? [];
 
 /** Adds an alias to a child resource for each previous URN of its parent. */
 const inheritParentAliases: pulumi.ResourceTransformation = ({ type, name, props, opts }) => {
-  const parentAliases = opts.parent ? resourceAliasUrnsOf(opts.parent) : [];
+  const parentAliases = opts.parent ? aliasUrnsOf(opts.parent) : [];
   const aliases = parentAliases.map((parent) =>
     pulumi.output(parent).apply((urn) => `${urn.slice(0, urn.lastIndexOf("::"))}$${type}::${name}`),
   );

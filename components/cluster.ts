@@ -3,7 +3,7 @@ import { Cluster } from "../provider";
 import { buildClusterInputs } from "./document";
 import { createMembers } from "./members";
 import { skipIfInputUndefined, caBundleOf } from "./outputs";
-import { createDataLossProtection } from "./safeguards";
+import { createGuardsAndJournal } from "./safeguards";
 import type { ClusterSpec, CommonArgs } from "./spec";
 import { readPreviousCluster } from "./previousState";
 import { renderMermaidDiagram } from "./topology";
@@ -30,7 +30,7 @@ export function createCluster(spec: ClusterSpec) {
     createMembers(spec, document, previous),
   );
   const journal = withShortStackTraces(() =>
-    createDataLossProtection(spec, { ...document, members, servers }, resources, previous),
+    createGuardsAndJournal(spec, { ...document, members, servers }, resources, previous),
   );
   const cluster = new Cluster(
     name,

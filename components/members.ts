@@ -6,7 +6,7 @@ import { resolveNetworkId } from "./cloud";
 import { createSecurityGroup } from "./firewall";
 import { publicKeyOf } from "./keys";
 import { skipIfInputUndefined } from "./outputs";
-import { serverGroupPolicies } from "./policies";
+import { toServerGroupPolicies } from "./policies";
 import { registerRequirementChecks } from "./requirements";
 import type { ClusterSpec, ClusterResourceInputs, MemberPlacement } from "./spec";
 
@@ -94,7 +94,7 @@ function membersByServerGroup(places: MemberPlacement[]): Record<string, string[
 const createServerGroup = (name: string, locality: Locality, options: pulumi.CustomResourceOptions) =>
   new openstack.compute.ServerGroup(
     name,
-    { name, policies: serverGroupPolicies(locality) },
+    { name, policies: toServerGroupPolicies(locality) },
     { ...options, ignoreChanges: ["policies"] },
   );
 

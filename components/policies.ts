@@ -6,7 +6,7 @@ import type { Locality } from "./arguments";
  * Returns a server group policy in the form that the installed `@pulumi/openstack` expects: a string since 5.0, and a
  * one-element list in earlier versions.
  */
-export const serverGroupPolicies = (
+export const toServerGroupPolicies = (
   locality: Locality,
   installed = version,
 ): openstack.compute.ServerGroupArgs["policies"] =>

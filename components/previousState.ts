@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import * as pulumi from "@pulumi/pulumi";
 import type { PreviousStackState } from "../provider";
-import { resourceAliasUrnsOf } from "./aliases";
+import { aliasUrnsOf } from "./aliases";
 
 /** The fields of a resource in Pulumi's state that this module reads. */
 interface StoredResource {
@@ -40,7 +40,7 @@ export async function readPreviousCluster(
   previousStateByRun.set(run, pendingState);
   const state = await pendingState;
   if (!state) return { resource, servers: {}, volumes: [] };
-  const urns = await Promise.all([component.urn, ...resourceAliasUrnsOf(component)].map(resolveInput));
+  const urns = await Promise.all([component.urn, ...aliasUrnsOf(component)].map(resolveInput));
   const [urn, cluster] = findCluster(state, urns) ?? [];
   const dropped = cluster ? undefined : await findRemovedProtectedCluster(state, typeChainOf(urns[0]!), names);
   return {

@@ -15,7 +15,7 @@ export interface MemberResources {
  *
  * Returns the `journal` input of the `Cluster` resource. That input makes the cluster wait for all of these resources.
  */
-export function createDataLossProtection(
+export function createGuardsAndJournal(
   spec: ClusterSpec,
   document: ClusterArgs,
   members: MemberResources[],

@@ -1,5 +1,5 @@
 import type { dynamic } from "@pulumi/pulumi";
-import type { ClusterPlanningInputs } from "./document/changes";
+import type { InputsForPlanning } from "./document/changes";
 import type { Outputs } from "./document/inputs";
 import { journalIdOf } from "./document/journal";
 import type { MemberGuardArgs } from "./index";
@@ -21,7 +21,7 @@ type Evidence = { is: "pending" } | { is: "deleted" } | { is: "settled"; needed:
 
 const evidence = new Map<string, Evidence>();
 
-type Identity = Pick<ClusterPlanningInputs, "datastore" | "owner">;
+type Identity = Pick<InputsForPlanning, "datastore" | "owner">;
 
 /** Blocks the deletion of all members of a cluster, until the run knows which members the cluster still needs. */
 export const blockMemberDeletion = (cluster: Identity): void =>

@@ -1,5 +1,5 @@
 import type { dynamic } from "@pulumi/pulumi";
-import { changedProperties, type ClusterPlanningInputs, type RawProperties } from "./document/changes";
+import { changedProperties, type InputsForPlanning, type RawProperties } from "./document/changes";
 import { outputsSchema, parseOrThrow, type Inputs, type Outputs } from "./document/inputs";
 import { stateAfterInterruptedRuns, interruptedRuns } from "./document/journal";
 import { isUnknown, toPlainJson } from "./document/unknowns";
@@ -30,7 +30,7 @@ export {
 const loadRunner = () => import("./run");
 
 export const checkRequirements: typeof checkRequirementsInputs = (olds, news) => {
-  allowServerReplacements(news.document as ClusterPlanningInputs, news.replace, news.before);
+  allowServerReplacements(news.document as InputsForPlanning, news.replace, news.before);
   return checkRequirementsInputs(olds, news);
 };
 
@@ -61,7 +61,7 @@ function isReplacedCopy({ members, authority }: Partial<Outputs>): boolean {
 
 export function check(olds: RawProperties | undefined, news: RawProperties): Promise<dynamic.CheckResult> {
   recordCertificate((olds ?? {}) as Partial<Inputs>);
-  blockMemberDeletion(news as ClusterPlanningInputs);
+  blockMemberDeletion(news as InputsForPlanning);
   return checkClusterInputs(olds, news);
 }
 
@@ -76,10 +76,10 @@ export async function diff(id: string, olds: Outputs, news: RawProperties): Prom
 export async function create(news: RawProperties): Promise<dynamic.CreateResult> {
   const resuming = interruptedRuns(undefined, news).length > 0;
   const { convergeCluster } = await loadRunner();
-  const outs = await convergeCluster(news, { steps: planClusterCreation(news as ClusterPlanningInputs), resuming });
+  const outs = await convergeCluster(news, { steps: planClusterCreation(news as InputsForPlanning), resuming });
   recordCertificate(news as Partial<Inputs>);
   allowDeletingRemovedMembers(outs as Outputs);
-  return { id: (news as ClusterPlanningInputs).owner.cluster, outs };
+  return { id: (news as InputsForPlanning).owner.cluster, outs };
 }
 
 export async function update(_id: string, olds: Outputs, news: RawProperties): Promise<dynamic.UpdateResult> {
@@ -95,7 +95,7 @@ export async function update(_id: string, olds: Outputs, news: RawProperties): P
 }
 
 const approvedSteps = (olds: Outputs, news: RawProperties): ApprovedPlan => ({
-  steps: previewPlan(olds, news as ClusterPlanningInputs).steps,
+  steps: previewPlan(olds, news as InputsForPlanning).steps,
   resuming: interruptedRuns(olds, news).length > 0,
 });
 
@@ -105,7 +105,7 @@ const approvedSteps = (olds: Outputs, news: RawProperties): ApprovedPlan => ({
  */
 const storeArguments = (olds: Outputs, news: RawProperties): RawProperties =>
   toPlainJson({
-    ...stateAfterInterruptedRuns(olds, interruptedRuns(olds, news), (news as ClusterPlanningInputs).members),
+    ...stateAfterInterruptedRuns(olds, interruptedRuns(olds, news), (news as InputsForPlanning).members),
     login: undefined,
     ...Object.fromEntries(changedProperties(olds, news).map((key) => [key, undefined])),
     ...news,

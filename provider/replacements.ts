@@ -1,4 +1,4 @@
-import type { ClusterPlanningInputs } from "./document/changes";
+import type { InputsForPlanning } from "./document/changes";
 import type { Outputs } from "./document/inputs";
 import { journalIdOf } from "./document/journal";
 import type { PreviousStackState } from "./index";
@@ -23,7 +23,7 @@ const allowances = new Map<string, Allowance>();
 
 /** Records which members' servers this run may replace. */
 export function allowServerReplacements(
-  cluster: ClusterPlanningInputs,
+  cluster: InputsForPlanning,
   replace: string[] = [],
   before?: PreviousStackState,
 ): void {

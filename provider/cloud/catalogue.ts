@@ -21,7 +21,7 @@ const withTrailingSlash = (url: string): string => (url.endsWith("/") ? url : `$
  * Returns `authUrl` with a trailing slash if it already ends in Keystone's `/v3`. Throws if it ends in `/v2.0`.
  * Otherwise returns undefined, and the caller must use version discovery.
  */
-export function authUrlIfKeystoneV3(authUrl: string): string | undefined {
+export function parseKeystoneV3Url(authUrl: string): string | undefined {
   const url = withTrailingSlash(authUrl);
   if (url.endsWith("/v2.0/")) throw v3RequiredError(authUrl);
   return url.endsWith("/v3/") ? url : undefined;

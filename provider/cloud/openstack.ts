@@ -3,7 +3,7 @@ import {
   findEndpoint,
   findKeystoneV3Url,
   versionDiscoveryUrl,
-  authUrlIfKeystoneV3,
+  parseKeystoneV3Url,
   type ServiceCatalogue,
   type KeystoneVersions,
 } from "./catalogue";
@@ -142,7 +142,7 @@ export class OpenStackClient {
   /** Returns the URL of Keystone's v3 API. Uses version discovery if the configured URL has no version. */
   private async keystoneUrl(): Promise<string> {
     const { authUrl } = this.credentials;
-    const explicitUrl = authUrlIfKeystoneV3(authUrl);
+    const explicitUrl = parseKeystoneV3Url(authUrl);
     if (explicitUrl !== undefined) return explicitUrl;
     const { statusCode, answer: responseBody } = await this.send(versionDiscoveryUrl(authUrl), "GET", {});
     if (statusCode >= 400)

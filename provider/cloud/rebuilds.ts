@@ -1,5 +1,5 @@
 import type { Outputs } from "../document/inputs";
-import { requestedImageOf, unknownFlavorOrImage } from "../document/servers";
+import { requestedImageOf, unknownFlavorOrImageMarker } from "../document/servers";
 import type { Member } from "../planning/spec";
 import { storedFlavorsAndImages, missingCredentialsAdvice } from "./serverUpdater";
 import { ImageLookupError, type NovaClient } from "./nova";
@@ -8,7 +8,7 @@ import { ImageLookupError, type NovaClient } from "./nova";
 export type StoredServerImages = Pick<Outputs, "known" | "servers" | "images">;
 
 /** The stored images of a cluster's servers, and the requested image. Only `pulumi up` provides both. */
-export interface RebuildDetectionContext {
+export interface ImageChange {
   /**
    * The images exactly as Pulumi stored them. Images that an interrupted run may have changed are not yet marked as
    * unknown here.
@@ -32,7 +32,7 @@ export async function hostKeysAfterRebuild(
   member: Member,
   state: StoredServerImages,
   nova: NovaClient | undefined,
-  change?: RebuildDetectionContext,
+  change?: ImageChange,
 ): Promise<string[] | undefined> {
   const recorded = storedFlavorsAndImages([member], state).images[member.name];
   if (recorded === undefined) return undefined;
@@ -42,7 +42,7 @@ export async function hostKeysAfterRebuild(
   // A server that boots from a volume is never rebuilt.
   if (image === undefined) return undefined;
   const hasImage = (name: string | undefined) => imageHasId(nova, image, name);
-  if (recorded !== unknownFlavorOrImage && (await hasImage(recorded))) return undefined;
+  if (recorded !== unknownFlavorOrImageMarker && (await hasImage(recorded))) return undefined;
   const keys = (await nova.hostKeys(member.server)) ?? [];
   if (keys.length > 0) return keys;
   if (!change)
@@ -57,15 +57,15 @@ export async function hostKeysAfterRebuild(
 async function imageProvesRebuild(
   member: Member,
   recorded: string,
-  { stored, wanted }: RebuildDetectionContext,
+  { stored, wanted }: ImageChange,
   hasImage: (name: string | undefined) => Promise<boolean>,
 ): Promise<boolean> {
   const storedImage = storedFlavorsAndImages([member], stored).images[member.name];
   // A run that failed during a rebuild has stored the image that it requested.
-  if (storedImage === unknownFlavorOrImage)
+  if (storedImage === unknownFlavorOrImageMarker)
     return (await hasImage(requestedImageOf(stored.servers))) || hasImage(wanted);
   // A killed run has stored nothing, so any change of image is attributed to it.
-  return recorded === unknownFlavorOrImage ? !(await hasImage(storedImage)) : hasImage(wanted);
+  return recorded === unknownFlavorOrImageMarker ? !(await hasImage(storedImage)) : hasImage(wanted);
 }
 
 /** Checks whether the named image has this ID. Returns false if the image has been deleted or the name is ambiguous. */

@@ -1,11 +1,11 @@
 import { isServerIdle, type NovaClient } from "./nova";
 import { errorMessage, Refused } from "../errors";
 import { waitUntil } from "../waiting";
-import { requestedFlavorOf, requestedImageOf, unknownFlavorOrImage } from "../document/servers";
+import { requestedFlavorOf, requestedImageOf, unknownFlavorOrImageMarker } from "../document/servers";
 import type { PendingServerChanges, Member } from "../planning/spec";
 
 /**
- * The flavor and the image last applied to each member's server, by member name. A value is `unknownFlavorOrImage` if
+ * The flavor and the image last applied to each member's server, by member name. A value is `unknownFlavorOrImageMarker` if
  * the outcome of the last resize or rebuild is unknown.
  */
 export interface AppliedFlavorsAndImages {
@@ -189,7 +189,7 @@ export class ServerUpdater {
     const nova = await this.nova(name);
     const given = this.given[field];
     const [recorded, before] = [given[name], await nova.server(server)];
-    given[name] = unknownFlavorOrImage;
+    given[name] = unknownFlavorOrImageMarker;
     await action(nova).catch(async (error) => {
       const current = await nova.server(server).catch(() => undefined);
       if (

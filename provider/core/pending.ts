@@ -1,4 +1,4 @@
-import type { ClusterPlanningInputs } from "../document/changes";
+import type { InputsForPlanning } from "../document/changes";
 import { optionsWithDefaults, type Outputs } from "../document/inputs";
 import { hasUnknown } from "../document/unknowns";
 import { grownVolumeSize } from "../document/volumes";
@@ -22,7 +22,7 @@ const withPendingGrowth = (status: MemberStatus, size: number | undefined): Memb
  */
 export function markPendingChanges(
   olds: Pick<Outputs, "datastore" | "members" | "options" | "servers"> & Passwords,
-  news: ClusterPlanningInputs,
+  news: InputsForPlanning,
 ): (name: string, status: MemberStatus) => MemberStatus {
   const datastore = datastoreByName(news.datastore);
   const [previous, desired] = [memberNamesOf(olds), memberNamesOf(news)];

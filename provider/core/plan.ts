@@ -1,9 +1,9 @@
 import type { Datastore } from "../datastores/datastore";
 import type { MemberStatus } from "../member/status";
 import {
-  omitServerChangesOfMembers,
+  omitDeferredServerChanges,
   membersWaitingForCanary,
-  membersWaitingForResumedCanary,
+  membersWaitingForCanaryOnResume,
   hideChangesWaitingForCanary,
 } from "../planning/rollout";
 import type { Step } from "../planning/step";
@@ -39,7 +39,7 @@ export function planCluster<Options, Status extends MemberStatus, Action extends
   rollout: RolloutState = {},
 ): Plan<Action> {
   const deferred = rollout.deferred ?? deferredMembers(desired, observed, rollout);
-  const pending = omitServerChangesOfMembers(deferred, desired.pending ?? noServerChanges);
+  const pending = omitDeferredServerChanges(deferred, desired.pending ?? noServerChanges);
   return { steps: datastore.plan({ ...desired, pending }, hideChangesWaitingForCanary(deferred, observed)), deferred };
 }
 
@@ -53,5 +53,5 @@ function deferredMembers(
   { resuming }: RolloutState,
 ): string[] {
   if (!canary || isRotatingAuthorities(authorities, observed)) return [];
-  return (resuming ? membersWaitingForResumedCanary : membersWaitingForCanary)(members, observed, pending);
+  return (resuming ? membersWaitingForCanaryOnResume : membersWaitingForCanary)(members, observed, pending);
 }

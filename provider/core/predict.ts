@@ -52,7 +52,7 @@ export function toStoredStatuses<Status extends MemberStatus>(
  * Selects the members that need preflight checks, which are those with a new server. Maps each of them to how a failed
  * check is reported: at most as a `warning` if the member has data, and up to an `error` if it has none.
  */
-export function preflightSeverityByNewServer<Status extends MemberStatus>(
+export function selectMembersForPreflight<Status extends MemberStatus>(
   model: StatusPredictionModel<Status>,
   members: string[],
   observed: Record<string, Status>,

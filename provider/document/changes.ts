@@ -5,7 +5,7 @@ import { isUnknown } from "./unknowns";
 /** A resource's properties as the engine passes them, before validation. */
 export type RawProperties = Record<string, unknown>;
 /** The inputs of a cluster that previews and plans depend on. */
-export type ClusterPlanningInputs = Pick<
+export type InputsForPlanning = Pick<
   Inputs,
   | "datastore"
   | "members"

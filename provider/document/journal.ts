@@ -1,6 +1,6 @@
-import type { ClusterPlanningInputs, RawProperties } from "./changes";
+import type { InputsForPlanning, RawProperties } from "./changes";
 import type { CertificateAuthority, Inputs, JournalEntry, Outputs } from "./inputs";
-import { requestedFlavorOf, requestedImageOf, unknownFlavorOrImage } from "./servers";
+import { requestedFlavorOf, requestedImageOf, unknownFlavorOrImageMarker } from "./servers";
 import { toPlainJson } from "./unknowns";
 import { membersWithSwappedVolume } from "./volumes";
 
@@ -64,7 +64,7 @@ export function interruptedRuns(
 }
 
 /** Returns a copy of a cluster's inputs in which the arguments are those of an earlier run. */
-export function withRecordedRunArguments<T extends Pick<ClusterPlanningInputs, "rootPassword">>(
+export function withArgumentsOfRun<T extends Pick<InputsForPlanning, "rootPassword">>(
   document: T,
   run: RunArguments,
 ): T {
@@ -109,7 +109,7 @@ export function stateAfterInterruptedRuns(stored: Outputs, runs: RunArguments[],
       known.flatMap(({ name }) => {
         const last = lastApplied[name] ?? valueOf(stored.servers, name);
         const isSettled = runs.every(({ servers }) => valueOf(servers, name) === last);
-        return last === undefined ? [] : [[name, isSettled ? last : unknownFlavorOrImage]];
+        return last === undefined ? [] : [[name, isSettled ? last : unknownFlavorOrImageMarker]];
       }),
     );
   const keys = runs.map(({ privateKey }) => privateKey).filter((key) => key !== stored.access.privateKey);

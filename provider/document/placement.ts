@@ -55,4 +55,4 @@ export function changedPlacementArguments(
 }
 
 /** Advice on how to move members to another zone or volume type. Only one member may be down, so each run moves one. */
-export const replaceOneMemberPerRunAdvice = "add one member to `replace` per `pulumi up`";
+export const adviceOnMovingMembers = "add one member to `replace` per `pulumi up`";

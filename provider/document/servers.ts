@@ -74,7 +74,7 @@ export const membersToResize = (previous: Raw, desired: Raw, members: string[]):
  * A marker that is stored in place of a flavor or image name, when a resize or rebuild may not have finished. It never
  * equals a real name, so the next run asks Nova what the server really has.
  */
-export const unknownFlavorOrImage = "";
+export const unknownFlavorOrImageMarker = "";
 
 /** Returns the requested flavor of a member's server, or undefined while it is unknown. */
 export function requestedFlavorOf(servers: Raw, name: string): string | undefined {

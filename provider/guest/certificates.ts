@@ -28,7 +28,7 @@ interface CertificateLocation {
 const reloadPendingFile = (folder: string): string => `${folder}/unread`;
 
 /** Returns a shell condition that is true if the server has no certificate reload pending. */
-export const certificatesLoadedCondition = (folder: string): string => sh`[ ! -e ${reloadPendingFile(folder)} ]`;
+export const certificatesLoadedShellCondition = (folder: string): string => sh`[ ! -e ${reloadPendingFile(folder)} ]`;
 
 /**
  * Clears the flag that marks a certificate reload as pending. Call this only after the server has reloaded its

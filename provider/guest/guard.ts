@@ -3,8 +3,8 @@ import { leaseDirectory } from "./lease";
 import { printMajorVersionScript } from "./packages";
 import { sh } from "./shell";
 import {
-  volumeHasHadDataCondition,
-  memberMarkedStoppedCondition,
+  volumeHadDataShellCondition,
+  markedStoppedShellCondition,
   volumeMarkerFileName,
   mountPoint,
   dataVersionFileName,
@@ -23,18 +23,18 @@ export const startGuardScriptPath = "/usr/local/lib/datastores/may-start";
  */
 export const guestLeaseDirectory = leaseDirectory;
 /** Path of the script that flushes the data volume to disk, and then records that the state transfer is complete. */
-export const flushStateTransferScriptPath = "/usr/local/lib/datastores/settle";
+export const stateTransferFlushScriptPath = "/usr/local/lib/datastores/settle";
 
 /**
  * Path of the script that makes the service user the owner of the data, and records the database version on the volume.
  * The script must run before the server opens the data, so it runs before each start.
  */
-export const takeDataOwnershipScriptPath = "/usr/local/lib/datastores/take";
+export const dataOwnershipScriptPath = "/usr/local/lib/datastores/take";
 /**
  * Shell command that records the installed database version on the volume, unless a version is already recorded. Run it
  * before installing another version, so that the record names the version that wrote the data.
  */
-export const recordDataVersionScript = sh`! mountpoint -q ${mountPoint} || [ -s ${mountPoint}/${dataVersionFileName} ] || ${takeDataOwnershipScriptPath}`;
+export const recordDataVersionScript = sh`! mountpoint -q ${mountPoint} || [ -s ${mountPoint}/${dataVersionFileName} ] || ${dataOwnershipScriptPath}`;
 /** The file at the volume's root that identifies the last state transfer that was completely flushed to disk. */
 const stampFile = ".transferred";
 /** Returns a shell command that identifies a state transfer by the inode and birth time of the file that it created. */
@@ -44,7 +44,7 @@ const printTransferIdScript = (transferFile: string) => `stat -c %i:%.9W "${tran
  * Returns a shell condition that is true if the last state transfer was completely flushed to disk. `transferFile` is a
  * file that each state transfer recreates, and `root` is the volume's root directory.
  */
-export const stateTransferFlushedCondition = (transferFile: string, root: string): string =>
+export const transferFlushedShellCondition = (transferFile: string, root: string): string =>
   `[ "$(${printTransferIdScript(transferFile)})" = "$(cat "${root}/${stampFile}" 2>/dev/null)" ]`;
 
 /**
@@ -93,8 +93,8 @@ export async function installStartGuard(guest: Guest, service: string, options: 
   const scriptDirectory = startGuardScriptPath.replace(/\/[^/]+$/, "");
   const dropInDirectory = `/etc/systemd/system/${service}.d`;
   await guest.run(sh`mkdir -p ${scriptDirectory} ${dropInDirectory}`);
-  await guest.write(takeDataOwnershipScriptPath, claimDataScript(options), { mode: "0755" });
-  if (transfers) await guest.write(flushStateTransferScriptPath, syncTransferScript(transfers.file), { mode: "0755" });
+  await guest.write(dataOwnershipScriptPath, claimDataScript(options), { mode: "0755" });
+  if (transfers) await guest.write(stateTransferFlushScriptPath, syncTransferScript(transfers.file), { mode: "0755" });
   await guest.write(`${dropInDirectory}/datastore.conf`, unitDropIn(options));
   await guest.run("systemctl daemon-reload");
   // Write the guard last: the unit cannot start without it, and its presence implies that the other files exist.
@@ -112,12 +112,12 @@ refuse() { echo "not started: $1"; exit 1; }
 [ -e ${configured} ] || refuse "not configured yet"
 [ -s ${mountPoint}/${volumeMarkerFileName} ] || refuse "${mountPoint} is not the data volume: it has no ${volumeMarkerFileName}"
 ! grep -Eq '"left"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${volumeMarkerFileName} || refuse "this member left the cluster"
-! ${memberMarkedStoppedCondition} || refuse "its cluster was stopped: the pulumi up that starts it again does"
-${volumeHasHadDataCondition} || [ -e /run/datastores/let-start ] || refuse "this member was not verified yet: the next pulumi up starts it"
+! ${markedStoppedShellCondition} || refuse "its cluster was stopped: the pulumi up that starts it again does"
+${volumeHadDataShellCondition} || [ -e /run/datastores/let-start ] || refuse "this member was not verified yet: the next pulumi up starts it"
 ${transfers ? incompleteTransferCheck(transfers) : ""}version=$(${printMajorVersionScript(server)})
 written=$(cat ${mountPoint}/${dataVersionFileName} 2>/dev/null)
 [ -z "$written" ] || dpkg --compare-versions "$version" ge "$written" || refuse "its data were opened by version $written, which $version may not read: version and image say which it is to be"
-if ${volumeHasHadDataCondition} && [ -z "$(ls -A ${mountPoint}/${data} 2>/dev/null)" ]; then
+if ${volumeHadDataShellCondition} && [ -z "$(ls -A ${mountPoint}/${data} 2>/dev/null)" ]; then
   refuse "the data volume once held data and is empty now"
 fi
 `;
@@ -128,7 +128,7 @@ fi
  * server would request a new transfer anyway, it may start, because that transfer replaces the data.
  */
 function incompleteTransferCheck({ file, requestsNewTransfer }: NonNullable<StartGuardOptions["transfers"]>): string {
-  const isComplete = stateTransferFlushedCondition(`${mountPoint}/${file}`, mountPoint);
+  const isComplete = transferFlushedShellCondition(`${mountPoint}/${file}`, mountPoint);
   return `${isComplete} || ${requestsNewTransfer} || [ -e /run/datastores/let-start ] || refuse "its last state transfer was not whole on the disk when it lost power: the next pulumi up starts it"\n`;
 }
 
@@ -162,7 +162,7 @@ const syncTransferScript = (transferFile: string): string => `#!/bin/sh
 set -e
 cd ${mountPoint}
 sync -f .
-! ${stateTransferFlushedCondition(transferFile, ".")} || exit 0
+! ${transferFlushedShellCondition(transferFile, ".")} || exit 0
 identity=$(${printTransferIdScript(transferFile)} || true)
 echo "$identity" >${stampFile}.new
 chmod 644 ${stampFile}.new
@@ -181,10 +181,10 @@ function unitDropIn({ first, before = [], service = [], transfers }: StartGuardO
     ...before,
     // The "+" prefix runs these with full privileges, even in a unit that may execute only its server.
     `ExecCondition=+${startGuardScriptPath}`,
-    `ExecStartPre=+${takeDataOwnershipScriptPath}`,
+    `ExecStartPre=+${dataOwnershipScriptPath}`,
     `ExecStartPre=+${first}`,
     // The "-" prefix ignores failure: a disk that is too full for the stamp file must not stop the server.
-    transfers && `ExecStartPost=-+${flushStateTransferScriptPath}`,
+    transfers && `ExecStartPost=-+${stateTransferFlushScriptPath}`,
     ...service,
     "SendSIGKILL=yes",
     "Restart=on-failure",

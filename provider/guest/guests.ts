@@ -14,7 +14,7 @@ const newKeyTimeoutSeconds = 20;
  * - an empty list if the new keys are unknown, in which case the first key that the server presents is trusted;
  * - undefined if the server was not rebuilt.
  */
-export type RebuiltServerHostKeyLookup = (member: Member) => Promise<string[] | undefined>;
+export type HostKeyLookupAfterRebuild = (member: Member) => Promise<string[] | undefined>;
 
 /**
  * The SSH connections of one run, and the host keys that they presented. There is one connection to each guest, opened
@@ -31,7 +31,7 @@ export class GuestConnections {
   /**
    * Looks up a member's new host keys. Called only if a run's first connection to the member finds an unexpected key.
    */
-  keysAfterRebuild?: RebuiltServerHostKeyLookup;
+  keysAfterRebuild?: HostKeyLookupAfterRebuild;
 
   /**
    * `pins` holds the host key fingerprints that earlier runs stored. It maps each member's server ID, and the bastion's

@@ -7,7 +7,7 @@ import { sh } from "./shell";
  * mutating commands that are still running. Another run can take the lease only after the lease has expired and the
  * commands have exited.
  */
-export interface LockHolder {
+export interface GuestLockStatus {
   /** The lease, if any. `seconds` is the time until it expires, and is zero or negative if it has already expired. */
   lease?: { seconds: number; title: string };
   commands: CommandHoldingLock[];
@@ -70,15 +70,15 @@ end KILL ${graceSeconds}
 holders | sed 's/^/outlived KILL /'`;
 
 /** Returns the lease and the commands that lock a guest, without changing anything. */
-export const readLockHolder = async (guest: Guest): Promise<LockHolder> =>
+export const readGuestLockStatus = async (guest: Guest): Promise<GuestLockStatus> =>
   parseLockHolder(await guest.probe(listHoldersScript), false);
 
 /** Removes a guest's lease and kills the commands that still lock it. Returns the lease and commands that it found. */
-export const forceUnlockGuest = async (guest: Guest): Promise<LockHolder> =>
+export const forceUnlockGuest = async (guest: Guest): Promise<GuestLockStatus> =>
   parseLockHolder(await guest.probe(forceUnlockScript), true);
 
 /** Parses the output of `listHoldersScript`. If `wasReleased` is set, the output is from `forceUnlockScript`. */
-function parseLockHolder(output: string, wasReleased: boolean): LockHolder {
+function parseLockHolder(output: string, wasReleased: boolean): GuestLockStatus {
   const lines = output.split("\n").map((line) => line.split(" "));
   const lease = lines.find(([kind]) => kind === "lease");
   const survived = (signal: string, pid: string) =>

@@ -69,7 +69,7 @@ export const listInstalledPackagesScript = (prefixes: string[]): string =>
  * Returns a shell command that lists the installed packages that are not on hold (`apt-mark hold`). Only names that
  * start with one of `prefixes` are listed.
  */
-export const listUnheldPackagesScript = (prefixes: string[]): string =>
+export const listPackagesNotOnHoldScript = (prefixes: string[]): string =>
   `${listPackagesScript(prefixes)} | sed -n 's/^ii *//p'`;
 
 /**
@@ -77,7 +77,7 @@ export const listUnheldPackagesScript = (prefixes: string[]): string =>
  * manual `apt upgrade` will then upgrade them. It is safe to call while the database is running.
  */
 export const holdPackages = (guest: Guest, prefixes: string[]): Promise<string> =>
-  guest.run(`names=$(${listUnheldPackagesScript(prefixes)}); [ -z "$names" ] || apt-mark hold $names >/dev/null`);
+  guest.run(`names=$(${listPackagesNotOnHoldScript(prefixes)}); [ -z "$names" ] || apt-mark hold $names >/dev/null`);
 
 /**
  * Excludes the packages whose names start with one of `prefixes` from unattended-upgrades. An upgrade restarts the

@@ -7,7 +7,7 @@ import type { Guest } from "./guest";
  * `attempt` applies new settings, without a restart, to a database server that was unresponsive earlier. If it fails,
  * the caller restarts the server to apply them.
  */
-export const didReconfigureWithoutRestart = (guest: Guest, attempt: Promise<boolean>): Promise<boolean> =>
+export const awaitAndLogReconfiguration = (guest: Guest, attempt: Promise<boolean>): Promise<boolean> =>
   attempt.then(
     (applied) => {
       guest.log(

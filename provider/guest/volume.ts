@@ -14,9 +14,9 @@ export const volumeMarkerFileName = ".datastore.json";
 export const dataVersionFileName = ".written-by";
 const mountUnit = "var-lib-datastore.mount";
 /** Shell condition that is true if the volume's marker file says that the volume has held the cluster's data. */
-export const volumeHasHadDataCondition = `grep -Eq '"hasHadData"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${volumeMarkerFileName}`;
+export const volumeHadDataShellCondition = `grep -Eq '"hasHadData"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${volumeMarkerFileName}`;
 /** Shell condition that is true if the volume's marker file says that the cluster was stopped on purpose. */
-export const memberMarkedStoppedCondition = `grep -Eq '"held"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${volumeMarkerFileName}`;
+export const markedStoppedShellCondition = `grep -Eq '"held"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${volumeMarkerFileName}`;
 
 /**
  * Returns the UUID for a member's file system, derived from the names of its stack, cluster and member and its volume
@@ -217,7 +217,7 @@ export function isVolumeReady({ disk, mounted, bytes }: VolumeStatus, desiredGiB
  * Waits for the volume's device to appear, then inspects it like `observeDataVolume`. The guest sees an attachment
  * shortly after the cloud reports it as complete.
  */
-export async function observeDataVolumeOnceAttached(
+export async function waitForAndObserveDataVolume(
   guest: Guest,
   owner: ClusterIdentity,
   member: Member,
@@ -329,7 +329,7 @@ export async function markMemberStopped(guest: Guest, owner: ClusterIdentity, me
 
 /** Checks whether a member's volume records that the member must stay stopped. The volume must be mounted. */
 export const isMemberMarkedStopped = async (guest: Guest): Promise<boolean> =>
-  (await guest.probe(`! ${memberMarkedStoppedCondition} 2>/dev/null || echo held`)) !== "";
+  (await guest.probe(`! ${markedStoppedShellCondition} 2>/dev/null || echo held`)) !== "";
 
 /** Removes the "stay stopped" flag from a member's volume, so that its database can start again. */
 export async function clearMemberStoppedMark(guest: Guest, owner: ClusterIdentity, member: Member): Promise<void> {

@@ -1,8 +1,8 @@
-import { certificatesLoadedCondition } from "../guest/certificates";
+import { certificatesLoadedShellCondition } from "../guest/certificates";
 import { startGuardScriptPath } from "../guest/guard";
 import type { Guest } from "../guest/guest";
-import { printInstalledVersionScript, parseMajorVersion, listUnheldPackagesScript } from "../guest/packages";
-import { isVolumeReady, observeDataVolume, observeDataVolumeOnceAttached, type VolumeMarker } from "../guest/volume";
+import { printInstalledVersionScript, parseMajorVersion, listPackagesNotOnHoldScript } from "../guest/packages";
+import { isVolumeReady, observeDataVolume, waitForAndObserveDataVolume, type VolumeMarker } from "../guest/volume";
 import type { Member } from "../planning/spec";
 import { vendorAndVersionOf } from "../planning/versions";
 import { defaultCaNames, type CertificateStatus } from "../security/authorities";
@@ -37,7 +37,7 @@ export async function observeMemberVolume(
   member: Member,
   { below, server }: { below: string; server?: string },
 ): Promise<ObservedVolume | UnusableVolumeStatus> {
-  const observeVolumeOf = passive ? observeDataVolume : observeDataVolumeOnceAttached;
+  const observeVolumeOf = passive ? observeDataVolume : waitForAndObserveDataVolume;
   const [volume, answer] = await observeVolumeOf(guest, spec.owner, member, below);
   const { disk, why, hasHadData, left, chosenOver, held, writtenBy } = volume;
   if (disk === "absent") return { is: "unreachable", why: `its volume ${member.volume} is not attached` };
@@ -63,8 +63,8 @@ export const printInstallStatusScript = (
 [ ! -e ${startGuardScriptPath} ] || echo guarded=yes`;
 
 /** Returns a shell command that prints the first installed database package that is not on hold (`apt-mark hold`). */
-export const printUnheldPackageScript = (families: string[]): string =>
-  `echo "unheld=$(${listUnheldPackagesScript(families)} | head -n 1)"`;
+export const printPackageNotOnHoldScript = (families: string[]): string =>
+  `echo "unheld=$(${listPackagesNotOnHoldScript(families)} | head -n 1)"`;
 
 /**
  * Returns shell commands that print a member's certificate state as `key=value` lines:
@@ -72,10 +72,10 @@ export const printUnheldPackageScript = (families: string[]): string =>
  * - `record`: the checksum of the bundle that the server has loaded, from the line `# <title> …` in `optionsFile`.
  * - `keyless`: set if the member's own key or certificate is missing. The member then counts as not configured.
  */
-export const printCertificatesScript = (folder: string, optionsFile: string, title: string): string =>
+export const printCertificateStatusScript = (folder: string, optionsFile: string, title: string): string =>
   `echo "bundle=$(base64 -w 0 ${folder}/ca.pem 2>/dev/null)"
 [ -s ${folder}/server.key ] && [ -s ${folder}/server.pem ] || echo keyless=yes
-! ${certificatesLoadedCondition(folder)} || echo "record=$(sed -n 's/^# ${title} //p' ${optionsFile} 2>/dev/null)"`;
+! ${certificatesLoadedShellCondition(folder)} || echo "record=$(sed -n 's/^# ${title} //p' ${optionsFile} 2>/dev/null)"`;
 
 type ScriptOutput = Record<string, string | undefined>;
 

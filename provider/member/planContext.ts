@@ -1,4 +1,4 @@
-import { offlineResizeOrRebuildSteps, parallelSteps, stepNoteForPendingChange, type Step } from "../planning/step";
+import { stepsToChangeIdleServers, parallelSteps, stepNoteForPendingChange, type Step } from "../planning/step";
 import { noServerChanges, type PendingServerChanges, type DesiredClusterState } from "../planning/spec";
 import {
   planMajorUpgrades,
@@ -79,8 +79,8 @@ export function planHostPreparation<Status extends MemberStatus>(
   );
   const unmounted = memberNamesWhere(guests, ({ mounted }) => !mounted);
   return [
-    ...offlineResizeOrRebuildSteps("rebuild", down.toRebuild, pending.rebuild),
-    ...offlineResizeOrRebuildSteps("resize", down.toResize, pending.resize),
+    ...stepsToChangeIdleServers("rebuild", down.toRebuild, pending.rebuild),
+    ...stepsToChangeIdleServers("resize", down.toResize, pending.resize),
     ...installSteps(
       toInstall.filter((name) => !inTurn.includes(name)),
       upgrades,
@@ -111,7 +111,7 @@ export const planRestartStepsPerMember = <Action extends string>(
     if (rebuild[name] !== undefined)
       return [
         { do: "rebuild", on: [name], note: rebuild[name] },
-        ...offlineResizeOrRebuildSteps("resize", name in resize ? [name] : [], resize),
+        ...stepsToChangeIdleServers("resize", name in resize ? [name] : [], resize),
         ...installSteps([name], upgrades),
         { do: "mount", on: [name] },
         { do: "configure", on: [name] },

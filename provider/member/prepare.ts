@@ -4,11 +4,11 @@ import { isUnitConfirmedStopped, readUnitState } from "../guest/unit";
 import { mountVolume } from "../guest/volume";
 import type { Member } from "../planning/spec";
 import type { RunContext } from "./runContext";
-import { downloadPendingUpgrade, addConfiguredAptSource, type ServerPackages } from "./upgrade";
+import { downloadPendingUpgrade, addConfiguredAptSource, type UpgradablePackages } from "./upgrade";
 import { matchesMajorVersion, refuseIfWrongMajorVersion, versionToInstall } from "./versions";
 
 /** The datastore-specific part of installing a database's packages. */
-export interface PackageInstallation extends ServerPackages {
+export interface PackageInstallation extends UpgradablePackages {
   /** Returns the package arguments for `apt-get install`. */
   packages(version: string | undefined): string[];
   /** Pins apt to one major version of the packages. */

@@ -17,7 +17,7 @@ interface HeldMemberReport {
  * - `server` is the database's display name.
  * - `wanted` is the cluster's desired state.
  */
-export async function statusRowIfKeptStopped(
+export async function statusRowIfStoppedOnPurpose(
   guest: Guest,
   { unit, server, wanted: desired }: { unit: string; server: string; wanted: RunState | undefined },
 ): Promise<HeldMemberReport | undefined> {

@@ -1,6 +1,6 @@
 import { Refused } from "../errors";
-import { recreateMemberAdvice } from "../planning/versions";
-import { namesFromStatuses, memberNamesWhere, statusesWhere, type MemberStatus, type Statuses } from "./status";
+import { adviceOnRecreatingMember } from "../planning/versions";
+import { memberNamesFromStatuses, memberNamesWhere, statusesWhere, type MemberStatus, type Statuses } from "./status";
 import type { Membership } from "./membership";
 
 /** A safety check that runs before planning. Returns a `Refused` error if the members' state makes a change unsafe. */
@@ -40,7 +40,7 @@ export function checkAllMemberStatesKnown<Status extends MemberStatus>(
   describeMembers: (statuses: Statuses<Status>) => string,
   planRestoresAccess: (status: Status) => boolean = () => false,
 ): Refused | undefined {
-  const desired = namesFromStatuses(staying);
+  const desired = memberNamesFromStatuses(staying);
   const mayRecover = (status: Status, name: string) =>
     planRestoresAccess(status) || (hasPendingFix(status) && desired.includes(name));
   const unobserved = statusesWhere(
@@ -99,12 +99,14 @@ export function checkNoDataMissing<Status extends MemberStatus & { data?: boolea
     (status) => status.is === "down" && status.hasHadData && status.data === false && !status.left,
   );
   if (missingData.length === 0) return undefined;
-  const leavingNames = namesFromStatuses(missingData).filter((name) => namesFromStatuses(leaving).includes(name));
-  const otherHolders = holders.filter((name) => !namesFromStatuses(missingData).includes(name));
+  const leavingNames = memberNamesFromStatuses(missingData).filter((name) =>
+    memberNamesFromStatuses(leaving).includes(name),
+  );
+  const otherHolders = holders.filter((name) => !memberNamesFromStatuses(missingData).includes(name));
   const remedies = [
     "attach the volume that holds its data",
     otherHolders.length > 0
-      ? `If that volume is lost, ${recreateMemberAdvice}`
+      ? `If that volume is lost, ${adviceOnRecreatingMember}`
       : "If that volume is lost, restore a backup into a new cluster",
     leavingNames.length > 0 &&
       `If the member is being removed, delete only its server and list it in forget: ${JSON.stringify(leavingNames)}`,

@@ -45,7 +45,7 @@ export const guestsOfOtherMembers = (cluster: RunContext, name: string): Promise
     .map(cluster.guest);
 
 /** Returns a step handler that runs `operation` once for all members of a step, instead of once per member. */
-export const oncePerStepHandler =
+export const handlerThatRunsOncePerStep =
   <Options, PlannedStep extends { on: string[] }>(
     operation: (cluster: RunContext<Options>, members: Member[], step: PlannedStep) => Promise<void>,
   ) =>

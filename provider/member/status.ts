@@ -55,7 +55,7 @@ export type DatastoreStatus<Host extends CommonHostStatus, View> =
 /** A list of members, as pairs of name and status. */
 export type Statuses<Status> = [name: string, status: Status][];
 
-export const namesFromStatuses = (statuses: Statuses<unknown>): string[] => statuses.map(([name]) => name);
+export const memberNamesFromStatuses = (statuses: Statuses<unknown>): string[] => statuses.map(([name]) => name);
 
 /** Returns the members, with their statuses, that satisfy a predicate. */
 export const statusesWhere = <Status>(
@@ -67,7 +67,7 @@ export const statusesWhere = <Status>(
 export const memberNamesWhere = <Status>(
   statuses: Statuses<Status>,
   predicate: (status: Status, name: string) => boolean,
-): string[] => namesFromStatuses(statusesWhere(statuses, predicate));
+): string[] => memberNamesFromStatuses(statusesWhere(statuses, predicate));
 
 /**
  * Summarizes members for a message, such as "db-1, db-2 are down; db-3 is starting". `describe` returns the text after
@@ -85,7 +85,7 @@ export function summarizeMembers<Status>(statuses: Statuses<Status>, describe: (
 }
 
 /** Describes a member that is unreachable, starting, unresponsive, or attached to an unrecognized volume. */
-export function describeNeitherUpNorDown(
+export function describeIndeterminateStatus(
   status: UnobservedMemberStatus | { is: "starting" } | { is: "silent"; why: string },
 ): string {
   switch (status.is) {
@@ -104,6 +104,6 @@ export function describeNeitherUpNorDown(
  * Returns a suffix for a member's description, such as ", removed from the cluster". The suffix is empty unless the
  * member was removed or is kept stopped.
  */
-export function describeVolumeMarker({ left, held }: Pick<CommonHostStatus, "left" | "held">): string {
+export function removedOrStoppedSuffix({ left, held }: Pick<CommonHostStatus, "left" | "held">): string {
   return `${left ? ", removed from the cluster" : ""}${held ? ", held stopped" : ""}`;
 }

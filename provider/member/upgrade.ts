@@ -21,7 +21,7 @@ import { refuseIfWrongMajorVersion, type ServerPackage } from "./versions";
 const upgradeMarkerFile = "/usr/local/lib/datastores/upgraded";
 
 /** The packages of a database that are upgraded together, and the systemd unit that runs its server. */
-export interface ServerPackages {
+export interface UpgradablePackages {
   server: ServerPackage;
   /** The prefixes of the package names. */
   families: string[];
@@ -73,7 +73,7 @@ type InstallUpgrade = () => Promise<Error | undefined>;
 export async function downloadPendingUpgrade(
   cluster: RunContext,
   member: Member,
-  packages: ServerPackages,
+  packages: UpgradablePackages,
 ): Promise<InstallUpgrade> {
   const desired = desiredUpgradeHash(cluster.spec.options);
   const guest = await cluster.guest(member.name);

@@ -52,7 +52,7 @@ export function membersWaitingForCanary(
  * down or already changed. Returns all other members if they are all up and still need the change, and the canary is
  * not a new member. Otherwise returns an empty list.
  */
-export function membersWaitingForResumedCanary(
+export function membersWaitingForCanaryOnResume(
   members: string[],
   observed: Record<string, unknown>,
   pending: PendingServerChanges,
@@ -95,7 +95,7 @@ export const hideChangesWaitingForCanary = <Status>(
   );
 
 /** Returns the pending resizes and rebuilds, leaving out those of the members listed in `deferred`. */
-export function omitServerChangesOfMembers(
+export function omitDeferredServerChanges(
   deferred: string[],
   { resize, rebuild }: PendingServerChanges,
 ): PendingServerChanges {

@@ -32,14 +32,14 @@ export const buildPlaceholderSteps = <Action extends string>(actions: Record<Act
  * Returns steps that restart unresponsive members. They run one at a time, because restarting one member may unblock
  * the others. If a member responds again before its turn, its step only updates its settings and skips the restart.
  */
-export const restartUnresponsiveSteps = (on: string[]): Step<"restart">[] =>
+export const stepsToRestartUnresponsive = (on: string[]): Step<"restart">[] =>
   sequentialSteps("restart", on).map((step) => ({ ...step, argument: "silent", note: "if still unresponsive" }));
 
 /**
  * Returns the steps that resize or rebuild servers whose databases are down. Such servers have no clients, so all
  * servers with the same target flavor or image change in parallel.
  */
-export const offlineResizeOrRebuildSteps = <Action extends "resize" | "rebuild">(
+export const stepsToChangeIdleServers = <Action extends "resize" | "rebuild">(
   action: Action,
   on: string[],
   targets: Record<string, string>,

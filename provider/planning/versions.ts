@@ -138,7 +138,7 @@ function refuseDowngrade(
   const names = downgraded.map(([name]) => name).join(", ");
   const alternative =
     downgraded.length < members.length
-      ? `. If other running members have all the data of ${names}, you can instead recreate each affected member: ${recreateMemberAdvice}`
+      ? `. If other running members have all the data of ${names}, you can instead recreate each affected member: ${adviceOnRecreatingMember}`
       : "";
   throw new Refused(
     "cannot downgrade a member whose data were opened by a newer version",
@@ -165,7 +165,7 @@ function refuseUnsupportedUpgrade(to: string, withVersions: VersionsByMember, up
 }
 
 /** The instructions for recreating a member, so that it copies all data from the other members. */
-export const recreateMemberAdvice =
+export const adviceOnRecreatingMember =
   "delete the member's server and volume (`openstack server delete`, `openstack volume delete`), then run `pulumi refresh` and `pulumi up` to copy all data from the other members";
 
 const newestOf = (versions: string[]): string =>

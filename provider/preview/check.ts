@@ -1,23 +1,18 @@
 import { randomBytes } from "node:crypto";
 import type { dynamic } from "@pulumi/pulumi";
-import {
-  changedProperties,
-  hasUnknownMembers,
-  type ClusterPlanningInputs,
-  type RawProperties,
-} from "../document/changes";
+import { changedProperties, hasUnknownMembers, type InputsForPlanning, type RawProperties } from "../document/changes";
 import type { CertificateAuthority, Inputs } from "../document/inputs";
-import { interruptedRuns, withRecordedRunArguments } from "../document/journal";
-import { describeMisplacedMembers, replaceOneMemberPerRunAdvice, type ObservedPlacement } from "../document/placement";
+import { interruptedRuns, withArgumentsOfRun } from "../document/journal";
+import { describeMisplacedMembers, adviceOnMovingMembers, type ObservedPlacement } from "../document/placement";
 import { redactCheckFailure, isUnknown, toPlainJson, markValuesAsSecret } from "../document/unknowns";
 import { describeSteps } from "../planning/step";
 import { defaultCaNames } from "../security/authorities";
 import { listAuthorities, combineAuthorities } from "../security/bundle";
 import { newAuthority } from "../security/certificates";
 import { unknownSettingWarnings } from "./unknownSettings";
-import { inputsFromJournal, checkChangeIsJournaled, type JournalPassedToCluster } from "./journal";
+import { inputsFromJournal, checkChangeIsJournaled, type JournalData } from "./journal";
 import {
-  checkUpdateOnlyArguments,
+  checkNewClusterStartsRunning,
   checkPlacementChange,
   preexistingValidationFailures,
   validateClusterChange,
@@ -29,10 +24,10 @@ import { toUserArgumentName, printPreviewLines } from "./messages";
 /** Implements Pulumi's `check` for the Cluster resource: validates and completes its inputs. */
 export async function checkClusterInputs(
   olds: RawProperties | undefined,
-  news: RawProperties & { journal?: JournalPassedToCluster },
+  news: RawProperties & { journal?: JournalData },
 ): Promise<dynamic.CheckResult> {
   const isReplacement = previousInputs(olds) === undefined && news.journal?.clusterExists;
-  return isReplacement ? refuseReplacement(news as ClusterPlanningInputs) : completeDocument(olds, news);
+  return isReplacement ? refuseReplacement(news as InputsForPlanning) : completeDocument(olds, news);
 }
 
 /**
@@ -45,13 +40,13 @@ async function completeDocument(
     places,
     journal = {},
     ...requested
-  }: RawProperties & { places?: Record<string, ObservedPlacement>; journal?: JournalPassedToCluster },
+  }: RawProperties & { places?: Record<string, ObservedPlacement>; journal?: JournalData },
 ): Promise<dynamic.CheckResult> {
   const before = previousInputs(olds);
   const news = before
-    ? { ...requested, owner: originalOwner(before as ClusterPlanningInputs, requested as ClusterPlanningInputs) }
+    ? { ...requested, owner: originalOwner(before as InputsForPlanning, requested as InputsForPlanning) }
     : requested;
-  const log = (lines: string[]) => printPreviewLines(news as ClusterPlanningInputs, lines);
+  const log = (lines: string[]) => printPreviewLines(news as InputsForPlanning, lines);
   for (const { property, reason } of preexistingValidationFailures(before, news))
     log([`${toUserArgumentName(news, property)} ${reason} (accepted, because this cluster already uses the value)`]);
 
@@ -61,7 +56,7 @@ async function completeDocument(
   const pending = pendingMoves(places);
   const problems = await validateClusterChange(before, desired);
   problems.push(
-    ...(before ? checkPlacementChange(before, news, pending) : checkUpdateOnlyArguments(news)),
+    ...(before ? checkPlacementChange(before, news, pending) : checkNewClusterStartsRunning(news)),
     ...checkChangeIsJournaled(journal, news),
   );
   const complete = (authority: unknown, plan: Inputs["plan"]) => ({
@@ -70,15 +65,11 @@ async function completeDocument(
   });
   // Do not create a CA for a change that is refused.
   if (before && problems.length > 0) return complete(before.authority, {});
-  const authority = await resolveAuthorities(before, news as ClusterPlanningInputs, journal);
+  const authority = await resolveAuthorities(before, news as InputsForPlanning, journal);
   if (problems.length > 0) return complete(authority, {});
 
   const plan = titledPlan(before, desired);
-  log(
-    Object.entries(pending).map(
-      ([name, move]) => `${name} still has to move (${move}): ${replaceOneMemberPerRunAdvice}`,
-    ),
-  );
+  log(Object.entries(pending).map(([name, move]) => `${name} still has to move (${move}): ${adviceOnMovingMembers}`));
   if (!before) log([...unknownSettingWarnings(news), ...Object.values(plan).flat()]);
   return complete(authority, plan);
 }
@@ -88,7 +79,7 @@ async function completeDocument(
  * new CA and password for members that are still running. It would also not know which members must leave the cluster
  * before their servers are deleted.
  */
-function refuseReplacement({ owner }: ClusterPlanningInputs): dynamic.CheckResult {
+function refuseReplacement({ owner }: InputsForPlanning): dynamic.CheckResult {
   const reason =
     `cannot replace the Cluster resource ${owner.cluster}, because it holds the credentials of the running database. ` +
     "Run `pulumi up` without --replace, after `pulumi state untaint` if the resource is tainted. " +
@@ -112,9 +103,9 @@ const pendingMoves = (places: Record<string, ObservedPlacement> | undefined): Re
  * members' data volumes to identify the owner, so renaming the project or stack must not change them.
  */
 const originalOwner = (
-  { owner: before }: ClusterPlanningInputs,
-  { owner }: ClusterPlanningInputs,
-): ClusterPlanningInputs["owner"] => (before.cluster === owner.cluster ? before : owner);
+  { owner: before }: InputsForPlanning,
+  { owner }: InputsForPlanning,
+): InputsForPlanning["owner"] => (before.cluster === owner.cluster ? before : owner);
 
 /**
  * Returns a CA for each name in the `authorities` argument. A CA that the cluster already has is kept. A new CA comes
@@ -122,8 +113,8 @@ const originalOwner = (
  */
 async function resolveAuthorities(
   before: RawProperties | undefined,
-  { owner, authorities = defaultCaNames }: ClusterPlanningInputs,
-  journal: JournalPassedToCluster,
+  { owner, authorities = defaultCaNames }: InputsForPlanning,
+  journal: JournalData,
 ): Promise<CertificateAuthority> {
   const { authorities: previousNames = defaultCaNames, authority } = (before ?? {}) as Partial<Inputs>;
   const known = new Map(Object.entries(journal.authorities ?? {}));
@@ -139,7 +130,7 @@ async function resolveAuthorities(
  */
 function titledPlan(olds: RawProperties | undefined, news: RawProperties): Inputs["plan"] {
   if (hasUnknownMembers(news)) return {};
-  const desired = news as ClusterPlanningInputs;
+  const desired = news as InputsForPlanning;
   if (!olds) return { [`create ${desired.members.length} members`]: describeSteps(planClusterCreation(desired)) };
   const baseline = startingPoint(olds as Inputs, news);
   const keys = changedProperties(baseline, news);
@@ -156,5 +147,5 @@ function titledPlan(olds: RawProperties | undefined, news: RawProperties): Input
  */
 function startingPoint(olds: Inputs, news: RawProperties): Inputs {
   const interrupted = interruptedRuns(olds, news).at(-1);
-  return interrupted && changedProperties(olds, news).length === 0 ? withRecordedRunArguments(olds, interrupted) : olds;
+  return interrupted && changedProperties(olds, news).length === 0 ? withArgumentsOfRun(olds, interrupted) : olds;
 }

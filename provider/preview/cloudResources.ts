@@ -2,7 +2,7 @@ import { requestedFlavorOf } from "../document/servers";
 import { volumeArgumentName, requestedVolumeOf } from "../document/volumes";
 import type { MemoryRequirement } from "../guest/machine";
 import type { CloudFacts, LookupResult } from "../index";
-import { resourceIfUniqueMatch, type ClusterRequest, type CheckFailures } from "./clusterRequest";
+import { uniqueMatchOf, type ClusterRequest, type CheckFailures } from "./clusterRequest";
 
 type Servers = ClusterRequest["servers"];
 
@@ -76,8 +76,8 @@ function checkFlavor(request: CloudResourceRequest, member: string): CheckFailur
 
 /** Returns the reason why a flavor cannot boot the image, or is too small for the database. */
 function checkFlavorSize({ servers, facts, memory }: CloudResourceRequest, name: string): string | undefined {
-  const flavor = resourceIfUniqueMatch(facts.flavors[name]);
-  const image = resourceIfUniqueMatch(facts.images[servers.image]);
+  const flavor = uniqueMatchOf(facts.flavors[name]);
+  const image = uniqueMatchOf(facts.images[servers.image]);
   if (!flavor) return undefined;
   // Nova's zero_disk_flavor policy allows only administrators to boot such a flavor from an image.
   if (flavor.disk === 0)
@@ -105,8 +105,8 @@ function checkDiskShrink(
   name: string,
 ): string | undefined {
   const previousName = was && !created.includes(member) ? requestedFlavorOf(was, member) : undefined;
-  const previous = resourceIfUniqueMatch(previousName === undefined ? undefined : facts.flavors[previousName]);
-  const flavor = resourceIfUniqueMatch(facts.flavors[name]);
+  const previous = uniqueMatchOf(previousName === undefined ? undefined : facts.flavors[previousName]);
+  const flavor = uniqueMatchOf(facts.flavors[name]);
   if (!flavor || !previous || flavor.disk >= previous.disk) return undefined;
   return (
     `cannot resize ${member} from ${previousName} (${previous.disk} GiB of disk) to ${name} (${flavor.disk} GiB), ` +
@@ -128,7 +128,7 @@ function checkPlacement({ servers, created, facts }: CloudResourceRequest, membe
 
 function checkNetwork(property: string, name: string, { networks }: CloudFacts): CheckFailures {
   const failures = checkLookup(property, { kind: "network", name }, networks[name]);
-  const network = resourceIfUniqueMatch(networks[name]);
+  const network = uniqueMatchOf(networks[name]);
   if (!network || network.subnets.includes(4)) return failures;
   const missingSubnet = network.subnets.length > 0 ? "IPv4 subnet" : "subnet";
   return [

@@ -27,5 +27,5 @@ export interface ClusterRequest {
 export type CheckFailures = dynamic.CheckFailure[];
 
 /** Returns the cloud resource that a name lookup found, or undefined unless it found exactly one. */
-export const resourceIfUniqueMatch = <T extends object>(found: LookupResult<T> | undefined): T | undefined =>
+export const uniqueMatchOf = <T extends object>(found: LookupResult<T> | undefined): T | undefined =>
   typeof found === "object" && !("unasked" in found) ? (found as T) : undefined;

@@ -1,11 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { dynamic } from "@pulumi/pulumi";
-import {
-  changedProperties,
-  hasUnknownMembers,
-  type ClusterPlanningInputs,
-  type RawProperties,
-} from "../document/changes";
+import { changedProperties, hasUnknownMembers, type InputsForPlanning, type RawProperties } from "../document/changes";
 import { toUserArgumentName, changedArgumentNames, printPreviewLines } from "./messages";
 import { datastoreByName } from "../datastores";
 import { unknownSettingWarnings } from "./unknownSettings";
@@ -64,7 +59,7 @@ export async function diffCluster(id: string, olds: Outputs, news: RawProperties
   // creation, users must be able to correct the option that caused the failure.
   const forbidden = checkForbiddenChange(olds, news, keys);
   if (forbidden) throwWithoutStackTrace(forbidden);
-  const { lines, refused } = previewPlan(olds, news as ClusterPlanningInputs);
+  const { lines, refused } = previewPlan(olds, news as InputsForPlanning);
   const skipsMembers = canUpdateWithoutSsh(olds, news, keys);
   // A refused plan must not fail a refresh, so the refusal is then only printed.
   if (refused && !isAfterRefresh && !skipsMembers) throwWithoutStackTrace(formatPlanRefusal(cluster, refused));
@@ -147,7 +142,7 @@ function checkImmutableOptions(olds: Outputs, news: RawProperties): string | und
     ? undefined
     : checkChange?.(
         optionsWithDefaults(schema, olds.options),
-        optionsWithDefaults(schema, (news as ClusterPlanningInputs).options),
+        optionsWithDefaults(schema, (news as InputsForPlanning).options),
       );
   if (cause !== undefined) return `${cluster}: ${cause}`;
   const changed = differingKeys(olds.options, news.options).filter((key) => immutable.includes(key));

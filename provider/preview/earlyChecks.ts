@@ -1,5 +1,5 @@
 import { runtime } from "@pulumi/pulumi";
-import { changedProperties, type ClusterPlanningInputs, type RawProperties } from "../document/changes";
+import { changedProperties, type InputsForPlanning, type RawProperties } from "../document/changes";
 import { validateClusterChange } from "./refusals";
 import { checkForbiddenChange, canUpdateWithoutSsh, formatPlanRefusal, wasClusterRefreshed } from "./diff";
 import { previewPlan } from "./previewPlan";
@@ -70,7 +70,7 @@ function checkReplaceAfterInterruption(
  *
  * `registered` is what the previous run requested, and `request` is what this run requests.
  */
-export function checkRemovalAfterInterruptedAdd(
+export function checkUnrecordedMemberRemoval(
   before: PreviousStackState,
   registered: Partial<EarlyRequest>,
   request: EarlyRequest,
@@ -94,7 +94,7 @@ export function checkRemovalAfterInterruptedAdd(
 function checkAgainstStoredState(olds: Outputs, news: RawProperties, keys: string[]): string | undefined {
   // A member may have recovered since the state was stored, so never block a run that only resumes or repairs.
   if (keys.length === 0 || canUpdateWithoutSsh(olds, news, keys)) return undefined;
-  const { refused } = previewPlan(olds, news as unknown as ClusterPlanningInputs);
+  const { refused } = previewPlan(olds, news as unknown as InputsForPlanning);
   return refused && formatPlanRefusal(olds.owner.cluster, refused);
 }
 

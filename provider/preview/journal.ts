@@ -92,7 +92,7 @@ export const updateJournalResource = async (
 ): Promise<dynamic.UpdateResult> => ({ outs: inputs });
 
 /** The journal data that the Cluster resource receives. It tells the cluster which earlier runs were interrupted. */
-export interface JournalPassedToCluster extends Partial<Journal> {
+export interface JournalData extends Partial<Journal> {
   /** The revision stored in the cluster's state: that of the last run that returned a result to Pulumi. */
   returned?: number;
   /** Whether the stack's last state is known to contain the cluster. */
@@ -105,7 +105,7 @@ export interface JournalPassedToCluster extends Partial<Journal> {
  */
 export function inputsFromJournal(
   olds: Partial<Inputs> | undefined,
-  { revision, earlier = [], returned }: JournalPassedToCluster,
+  { revision, earlier = [], returned }: JournalData,
 ): Pick<Inputs, "revision" | "unfinished"> {
   if (typeof revision !== "number") return {};
   const unfinished =
@@ -117,10 +117,7 @@ export function inputsFromJournal(
  * Refuses to change a cluster if `--target` or `--exclude` skipped its Journal resource. Without that record, the next
  * run could not tell that this one was interrupted.
  */
-export function checkChangeIsJournaled(
-  { current }: JournalPassedToCluster,
-  document: RawProperties,
-): dynamic.CheckFailure[] {
+export function checkChangeIsJournaled({ current }: JournalData, document: RawProperties): dynamic.CheckFailure[] {
   const desired = pickJournaledArguments(document);
   if (current === undefined || hasUnknown([current, desired]) || isDeepStrictEqual(current, desired)) return [];
   const { cluster } = (document as Inputs).owner;

@@ -8,7 +8,7 @@ import type { MemoryRequirement } from "../guest/machine";
  *
  * Returns undefined if the options are invalid or still unknown.
  */
-export function minimumMemory(
+export function smallestMemoryRequirement(
   { datastore, options: rawOptions }: RawProperties,
   members: string[],
   isNew: boolean,

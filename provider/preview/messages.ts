@@ -1,5 +1,5 @@
 import type { dynamic } from "@pulumi/pulumi";
-import type { ClusterPlanningInputs, RawProperties } from "../document/changes";
+import type { InputsForPlanning, RawProperties } from "../document/changes";
 import { differingKeys, isUnknown } from "../document/unknowns";
 import { datastoreByName } from "../datastores";
 
@@ -18,7 +18,7 @@ export function toUserArgumentName({ datastore }: RawProperties, property: strin
  * is replaced by the names of the individual options that changed.
  */
 export const changedArgumentNames = (
-  olds: Pick<ClusterPlanningInputs, "options">,
+  olds: Pick<InputsForPlanning, "options">,
   news: RawProperties,
   keys: string[],
 ): string[] =>
@@ -36,6 +36,6 @@ export const failuresWithArgumentNames = (
   failures.map((each) => ({ ...each, property: toUserArgumentName(document, each.property) }));
 
 /** Prints preview lines, each prefixed with the cluster's name. */
-export const printPreviewLines = ({ owner }: Pick<ClusterPlanningInputs, "owner">, lines: string[]): void => {
+export const printPreviewLines = ({ owner }: Pick<InputsForPlanning, "owner">, lines: string[]): void => {
   for (const line of lines) console.log(`[${owner.cluster}] ${line}`);
 };

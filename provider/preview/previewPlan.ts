@@ -1,16 +1,11 @@
-import type { ClusterPlanningInputs } from "../document/changes";
-import {
-  interruptedRuns,
-  membersPossiblyInCluster,
-  withRecordedRunArguments,
-  type RunArguments,
-} from "../document/journal";
+import type { InputsForPlanning } from "../document/changes";
+import { interruptedRuns, membersPossiblyInCluster, withArgumentsOfRun, type RunArguments } from "../document/journal";
 import { storedStatusesOf } from "../member/model";
 import { memberNamesWhere } from "../member/status";
 import { membersWithNewServer, planFromStoredState, type PreviewPlan, type StoredCluster } from "./storedPlan";
 
 /** Predicts the steps of a run without connecting to any member. */
-export function previewPlan(olds: StoredCluster, news: ClusterPlanningInputs): PreviewPlan {
+export function previewPlan(olds: StoredCluster, news: InputsForPlanning): PreviewPlan {
   const runs = interruptedRuns(olds, news);
   if (runs.length > 0) return estimateAfterInterruption(runs, olds, news);
   const stored = planFromStoredState(olds, news);
@@ -24,7 +19,7 @@ export function previewPlan(olds: StoredCluster, news: ClusterPlanningInputs): P
  * Returns undefined if no member was unresponsive. Also returns undefined if a server is being replaced, because Pulumi
  * deletes that server before the update can observe the members.
  */
-function planAssumingRecovery(olds: StoredCluster, news: ClusterPlanningInputs): PreviewPlan | undefined {
+function planAssumingRecovery(olds: StoredCluster, news: InputsForPlanning): PreviewPlan | undefined {
   const statuses = Object.entries(storedStatusesOf(olds));
   const silent = memberNamesWhere(statuses, ({ is }) => is === "silent");
   if (silent.length === 0 || replacesServer(olds, news)) return undefined;
@@ -40,7 +35,7 @@ function planAssumingRecovery(olds: StoredCluster, news: ClusterPlanningInputs):
 }
 
 /** Returns whether `replace` makes Pulumi delete a server before the cluster is updated. */
-const replacesServer = ({ known }: StoredCluster, news: ClusterPlanningInputs): boolean =>
+const replacesServer = ({ known }: StoredCluster, news: InputsForPlanning): boolean =>
   membersWithNewServer(known, news).some((name) => news.replace?.includes(name));
 
 /**
@@ -52,14 +47,10 @@ const replacesServer = ({ known }: StoredCluster, news: ClusterPlanningInputs): 
  * refusal of `fromState` does fail the preview if a server is being replaced, because Pulumi deletes that server before
  * the update begins.
  */
-function estimateAfterInterruption(
-  runs: RunArguments[],
-  olds: StoredCluster,
-  news: ClusterPlanningInputs,
-): PreviewPlan {
+function estimateAfterInterruption(runs: RunArguments[], olds: StoredCluster, news: InputsForPlanning): PreviewPlan {
   const fromState = planFromStoredState(olds, news);
   if (fromState.refused && replacesServer(olds, news)) return fromState;
-  const goal = withRecordedRunArguments(olds, runs.at(-1)!);
+  const goal = withArgumentsOfRun(olds, runs.at(-1)!);
   const known = membersPossiblyInCluster(goal.members, runs, news.members);
   const fromGoal = planFromStoredState({ ...goal, known, seen: {}, unreached: [], flavors: {}, images: {} }, news);
   const shown = [fromGoal, fromState].find(({ lines, refused }) => !refused && lines.length > 0);

@@ -1,7 +1,7 @@
 import { requestedFlavorOf } from "../document/servers";
 import { volumeGrowthOf, requestedVolumeOf } from "../document/volumes";
 import type { CloudFacts } from "../index";
-import { resourceIfUniqueMatch, type ClusterRequest, type CheckFailures } from "./clusterRequest";
+import { uniqueMatchOf, type ClusterRequest, type CheckFailures } from "./clusterRequest";
 
 const groupsOf = ({ cluster = "", members = [], groups }: Partial<ClusterRequest>): Record<string, string[]> =>
   groups ?? { [cluster]: members };
@@ -52,7 +52,7 @@ function requiredQuotas(
   const sumOverAdded = (needOf: (member: string) => number) =>
     added.map(needOf).reduce((total, amount) => total + amount, 0);
   const flavor = (key: "ram" | "vcpus") =>
-    sumOverAdded((member) => resourceIfUniqueMatch(flavors[requestedFlavorOf(servers, member)!])?.[key] ?? 0);
+    sumOverAdded((member) => uniqueMatchOf(flavors[requestedFlavorOf(servers, member)!])?.[key] ?? 0);
   const sizeOf = (member: string) => requestedVolumeOf(servers, member).size ?? 0;
   const volumeGrowth = members
     .filter((member) => !added.includes(member))

@@ -7,11 +7,11 @@ import { datastoreByName } from "../datastores";
 import {
   isPropertyUnchanged,
   hasUnknownMembers,
-  type ClusterPlanningInputs,
+  type InputsForPlanning,
   type RawProperties,
 } from "../document/changes";
 import { validationFailuresOf, inputsSchema } from "../document/inputs";
-import { changedPlacementArguments, replaceOneMemberPerRunAdvice } from "../document/placement";
+import { changedPlacementArguments, adviceOnMovingMembers } from "../document/placement";
 import { unsupportedServerChanges, membersToRebuild, membersToResize } from "../document/servers";
 import { hasUnknown } from "../document/unknowns";
 import { errorMessage } from "../errors";
@@ -40,7 +40,7 @@ export async function validateClusterChange(before: RawProperties | undefined, n
     ...schemaFailures(news).filter((each) => !isPreexisting(before, news, each)),
     ...checkMisspeltSettings(news, before),
     ...checkRepeatedPasswords(news),
-    ...checkMaxUnavailable(news as ClusterPlanningInputs),
+    ...checkMaxUnavailable(news as InputsForPlanning),
   ];
   if (before) problems.push(...(await checkUnsupportedChanges(before, news)));
   return failuresWithArgumentNames(news, problems);
@@ -96,7 +96,7 @@ function checkRepeatedPasswords(document: RawProperties): Failures {
 }
 
 /** Rejects a `maxUnavailable` so high that one more failure would make the cluster lose its quorum. */
-function checkMaxUnavailable(news: ClusterPlanningInputs): Failures {
+function checkMaxUnavailable(news: InputsForPlanning): Failures {
   const { maxUnavailable = 1 } = news.rollout ?? {};
   if (maxUnavailable === 1 || hasUnknownMembers(news as unknown as RawProperties)) return [];
   const { most, because } = datastoreByName(news.datastore).disruption.maxUnavailable(memberNamesOf(news));
@@ -111,7 +111,7 @@ function checkMaxUnavailable(news: ClusterPlanningInputs): Failures {
 
 /** Returns a failure for each changed argument that an existing cluster cannot apply, so that none is ignored. */
 async function checkUnsupportedChanges(olds: RawProperties, news: RawProperties): Promise<Failures> {
-  const [previous, desired] = [olds, news] as unknown as [ClusterPlanningInputs, ClusterPlanningInputs];
+  const [previous, desired] = [olds, news] as unknown as [InputsForPlanning, InputsForPlanning];
   const staying = memberNamesOf(previous).filter(
     (name) => hasUnknownMembers(news) || memberNamesOf(desired).includes(name),
   );
@@ -155,7 +155,7 @@ export function checkPlacementChange(
   pending: Record<string, string>,
 ): Failures {
   if (hasUnknownMembers(news)) return [];
-  const [previous, desired] = [olds, news] as unknown as [ClusterPlanningInputs, ClusterPlanningInputs];
+  const [previous, desired] = [olds, news] as unknown as [InputsForPlanning, InputsForPlanning];
   const staying = memberNamesOf(desired).filter((name) => memberNamesOf(previous).includes(name));
   const [property] = changedPlacementArguments(previous.servers, desired.servers, staying);
   const replacesOne = desired.replace?.some((name) => !previous.replace?.includes(name));
@@ -165,7 +165,7 @@ export function checkPlacementChange(
     .join(", ");
   const reason =
     `cannot move members automatically, because they must be replaced one at a time: ${list}. ` +
-    `Keep this change and ${replaceOneMemberPerRunAdvice}, or revert the change`;
+    `Keep this change and ${adviceOnMovingMembers}, or revert the change`;
   return failuresWithArgumentNames(news, [{ property, reason }]);
 }
 
@@ -197,7 +197,7 @@ export async function checkNovaCredentialsForChange(
 }
 
 /** Rejects `maintenance: true` and `state: "stopped"` for a new cluster. Both need an existing cluster. */
-export const checkUpdateOnlyArguments = (news: RawProperties): Failures =>
+export const checkNewClusterStartsRunning = (news: RawProperties): Failures =>
   Object.entries({ maintenance: true, state: "stopped" })
     .filter(([property, value]) => news[property] === value)
     .map(([property]) => ({ property, reason: "cannot be set on a new cluster. Omit it until the cluster exists" }));

@@ -10,9 +10,9 @@ import {
   cannotRenameClusterMessage,
   checkAccidentalRecreation,
   checkChangeBeforeProvisioning,
-  checkRemovalAfterInterruptedAdd,
+  checkUnrecordedMemberRemoval,
 } from "./earlyChecks";
-import { minimumMemory } from "./memory";
+import { smallestMemoryRequirement } from "./memory";
 import { checkQuotas } from "./quota";
 import { checkNovaCredentialsForChange, validateNewCluster } from "./refusals";
 import { checkCloudResources, type CloudResourceRequest } from "./cloudResources";
@@ -41,7 +41,7 @@ export async function checkRequirementsInputs(
     before &&
     (checkComponentRename(olds, request, before) ??
       checkAccidentalRecreation(before) ??
-      checkRemovalAfterInterruptedAdd(before, olds ?? {}, request));
+      checkUnrecordedMemberRemoval(before, olds ?? {}, request));
   if (refusal !== undefined) return refusalResult(request, refusal);
   const failures = await validateRequest(olds, news, request);
   if (failures.length > 0) return { inputs: request, failures: failures.map(redactCheckFailure) };
@@ -108,7 +108,7 @@ async function validateRequest(
     created: request.members.filter(getsNewServer),
     changed: olds?.servers ? resizedOrRebuilt(olds.servers, request.servers, staying) : [],
     facts,
-    memory: minimumMemory(document, request.members, isNew),
+    memory: smallestMemoryRequirement(document, request.members, isNew),
   };
   if (isNew) failures.push(...checkNameCollision(request, facts));
   return [...failures, ...checkCloudResources(resources), ...checkQuotas(request, added, facts, olds)];

@@ -1,5 +1,5 @@
 import { defaultCaNames, restoreOmittedCaNames } from "../security/authorities";
-import type { ClusterPlanningInputs } from "../document/changes";
+import type { InputsForPlanning } from "../document/changes";
 import { buildDesiredState } from "../core/desired";
 import { planCluster } from "../core/plan";
 import { predictMemberStatuses, predictStoppedStatuses } from "../core/predict";
@@ -21,7 +21,7 @@ import { membersWithSwappedVolume } from "../document/volumes";
 /** Returns the members whose server ID has changed, or is unknown because the server is about to be replaced. */
 export const membersWithNewServer = (
   before: Inputs["members"],
-  { members }: Pick<ClusterPlanningInputs, "members">,
+  { members }: Pick<InputsForPlanning, "members">,
 ): string[] =>
   members
     .filter(({ name, server }) => before.some((old) => old.name === name && old.server !== server))
@@ -46,7 +46,7 @@ export type StoredCluster = Pick<
 /** A change from the stored state to the desired inputs, with lists of the members before and after it. */
 interface Change {
   olds: StoredCluster;
-  news: ClusterPlanningInputs;
+  news: InputsForPlanning;
   /** The members in the stored state. */
   was: string[];
   wanted: string[];
@@ -60,7 +60,7 @@ interface Change {
  * Plans a change from the member statuses stored in Pulumi's state. A server whose ID has changed or is unknown is
  * treated as new. Its member is assumed to keep its data if the volume ID is unchanged.
  */
-export function planFromStoredState(olds: StoredCluster, news: ClusterPlanningInputs): PreviewPlan {
+export function planFromStoredState(olds: StoredCluster, news: InputsForPlanning): PreviewPlan {
   const [was, wanted] = [memberNamesOf({ members: olds.known }), memberNamesOf(news)];
   const recreated = membersWithNewServer(olds.known, news);
   const replace = news.replace?.filter((name) => recreated.includes(name)) ?? [];
@@ -75,7 +75,7 @@ export function planFromStoredState(olds: StoredCluster, news: ClusterPlanningIn
 }
 
 /** Returns the steps that create a cluster on new servers. */
-export function planClusterCreation(document: ClusterPlanningInputs): Step[] {
+export function planClusterCreation(document: InputsForPlanning): Step[] {
   const { members, authorities } = document;
   const datastore = datastoreByName(document.datastore);
   const desired = buildDesiredState({ members, authorities, options: knownOptions(document) });
@@ -84,7 +84,7 @@ export function planClusterCreation(document: ClusterPlanningInputs): Step[] {
 }
 
 /** Returns a cluster's datastore options with defaults applied, or undefined if any option is still unknown. */
-const knownOptions = ({ datastore, options }: ClusterPlanningInputs): unknown =>
+const knownOptions = ({ datastore, options }: InputsForPlanning): unknown =>
   hasUnknown(options) ? undefined : optionsWithDefaults(datastoreByName(datastore).options.schema, options);
 
 /**

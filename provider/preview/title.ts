@@ -1,4 +1,4 @@
-import type { ClusterPlanningInputs } from "../document/changes";
+import type { InputsForPlanning } from "../document/changes";
 import { changedPlacementArguments } from "../document/placement";
 import { requestedFlavorOf, requestedImageOf, membersToRebuild, membersToResize } from "../document/servers";
 import { grownVolumeSize } from "../document/volumes";
@@ -8,18 +8,14 @@ import { membersWithNewServer } from "./storedPlan";
 import { changedArgumentNames } from "./messages";
 
 interface Change {
-  before: ClusterPlanningInputs;
-  after: ClusterPlanningInputs;
+  before: InputsForPlanning;
+  after: InputsForPlanning;
   /** The properties that differ. */
   keys: string[];
 }
 
 /** Returns the title that summarises a change in the preview, such as `members 3 to 5, flavor to m1.large`. */
-export function summarizeClusterChange(
-  before: ClusterPlanningInputs,
-  after: ClusterPlanningInputs,
-  keys: string[],
-): string {
+export function summarizeClusterChange(before: InputsForPlanning, after: InputsForPlanning, keys: string[]): string {
   const change = { before, after, keys };
   const clauses = [
     stateClause(change),

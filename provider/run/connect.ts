@@ -1,14 +1,14 @@
 import { randomUUID } from "node:crypto";
 import { createLazyNovaClient } from "../cloud/access";
 import type { NovaClient } from "../cloud/nova";
-import { hostKeysAfterRebuild, type RebuildDetectionContext, type StoredServerImages } from "../cloud/rebuilds";
+import { hostKeysAfterRebuild, type ImageChange, type StoredServerImages } from "../cloud/rebuilds";
 import { listAuthorities } from "../security/bundle";
 import { datastoreByName } from "../datastores";
 import type { RunContext } from "../member/runContext";
 import { GuestConnections } from "../guest/guests";
 import { optionsWithDefaults, type Inputs, type Outputs } from "../document/inputs";
 import { requestedVolumeOf } from "../document/volumes";
-import { validPasswordsOf } from "../security/passwords";
+import { acceptedPasswordsOf } from "../security/passwords";
 import type { Member } from "../planning/spec";
 
 /** The SSH login timeout for operations that do not wait for a server to boot, such as a refresh. */
@@ -32,7 +32,7 @@ export function acceptRebuiltHostKeys(
   guests: GuestConnections,
   state: StoredServerImages,
   cloud: () => Promise<NovaClient | undefined>,
-  change?: RebuildDetectionContext,
+  change?: ImageChange,
 ): void {
   guests.keysAfterRebuild = async (member) => hostKeysAfterRebuild(member, state, await cloud(), change);
 }
@@ -58,7 +58,7 @@ export function connectToCluster(
     access: source.access,
     former,
     secrets: [
-      ...validPasswordsOf(source),
+      ...acceptedPasswordsOf(source),
       source.access.privateKey,
       ...former,
       ...listAuthorities(source.authority).map(({ key }) => key),
@@ -83,7 +83,7 @@ export function connectToCluster(
         [...source.members, ...leaving].map(({ name }) => [name, requestedVolumeOf(source.servers, name).size]),
       ),
     },
-    passwords: validPasswordsOf(source),
+    passwords: acceptedPasswordsOf(source),
     authority: source.authority,
     rollout: {},
     guest: guests.reach,

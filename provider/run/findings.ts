@@ -1,6 +1,6 @@
 import {
-  allHostChecks,
-  newHostChecks,
+  checksForEveryHost,
+  checksForNewHosts,
   type PreflightProblem,
   type PreflightHost,
   type Severity,
@@ -17,8 +17,8 @@ export function collectPreflightFindings(machines: PreflightHost[]): PreflightFi
   // New hosts are compared with an existing member, if there is one.
   const reference = machines.find(({ newcomer }) => !newcomer) ?? machines[0];
   const merged = new Map<string, { finding: PreflightFinding; names: string[] }>();
-  for (const check of [...newHostChecks, ...allHostChecks]) {
-    for (const machine of machines.filter(({ newcomer }) => newcomer || allHostChecks.includes(check))) {
+  for (const check of [...checksForNewHosts, ...checksForEveryHost]) {
+    for (const machine of machines.filter(({ newcomer }) => newcomer || checksForEveryHost.includes(check))) {
       const complaint = check(
         machine,
         machines.filter((each) => each !== machine),

@@ -1,4 +1,4 @@
-import { preflightSeverityByNewServer } from "../core/predict";
+import { selectMembersForPreflight } from "../core/predict";
 import type { Datastore } from "../datastores/datastore";
 import type { RunContext } from "../member/runContext";
 import type { PreflightHost, Severity } from "../member/preflight";
@@ -21,7 +21,7 @@ export async function runPreflightChecks<O, S extends MemberStatus, Action exten
   log: (line: string) => void,
 ): Promise<boolean> {
   const { members, options, volumeSizes } = cluster.spec;
-  const severities = preflightSeverityByNewServer(
+  const severities = selectMembersForPreflight(
     datastore.model,
     members.map(({ name }) => name),
     observed,

@@ -5,7 +5,7 @@ import { hasUnknown } from "../document/unknowns";
 export type Passwords = Pick<Inputs, "rootPassword" | "formerPasswords">;
 
 /** Returns all valid passwords, with the current one first. */
-export const validPasswordsOf = ({
+export const acceptedPasswordsOf = ({
   rootPassword,
   formerPasswords = [],
 }: Passwords): [present: string, ...former: string[]] => [rootPassword, ...formerPasswords];
@@ -18,7 +18,7 @@ export function describePasswordChange(
   previous: Passwords,
   { rootPassword = previous.rootPassword, formerPasswords }: Partial<Passwords>,
 ): string | undefined {
-  const [olds, news] = [validPasswordsOf(previous), validPasswordsOf({ rootPassword, formerPasswords })];
+  const [olds, news] = [acceptedPasswordsOf(previous), acceptedPasswordsOf({ rootPassword, formerPasswords })];
   if (isDeepStrictEqual(olds, news)) return undefined;
   if (hasUnknown(news)) return "password may change";
   const revoked = olds.filter((password) => !news.includes(password)).length;

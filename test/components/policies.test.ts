@@ -1,13 +1,13 @@
 import { deepEqual } from "node:assert/strict";
 import { dirname, join } from "node:path";
 import * as ts from "typescript";
-import { serverGroupPolicies } from "../../components/policies";
+import { toServerGroupPolicies } from "../../components/policies";
 import { slow } from "../support/depth";
 
 describe("the installed @pulumi/openstack", () => {
   it("receives the server group policy in the form that it expects", () => {
     deepEqual(
-      ["v3.15.2", "4.1.3", "5.0.0", "v5.5.1"].map((installed) => serverGroupPolicies("affinity", installed)),
+      ["v3.15.2", "4.1.3", "5.0.0", "v5.5.1"].map((installed) => toServerGroupPolicies("affinity", installed)),
       [["affinity"], ["affinity"], "affinity", "affinity"],
     );
   });

@@ -13,7 +13,7 @@ import type { Options } from "../../provider/datastores/galera/options";
 import { optionsRemovedIn84 } from "../../provider/datastores/galera/vendors/perconaOptions";
 import { restartToResetRootLogin } from "../../provider/datastores/galera/accounts/rootAccess";
 import { settingsNeedingRestart, applyDynamicSettings } from "../../provider/datastores/galera/settings/settings";
-import { ensureSettingPrerequisites } from "../../provider/datastores/galera/actions/settingPrerequisites";
+import { prepareFoldersAndTimeZone } from "../../provider/datastores/galera/actions/settingPrerequisites";
 import type { GaleraGuest } from "../../provider/datastores/galera/guest";
 import { percona } from "../../provider/datastores/galera/vendors/vendor";
 import { writeCertificates } from "../../provider/guest/certificates";
@@ -163,7 +163,7 @@ for (const release of Object.values(releases))
 
     it("refuses a named time zone until the suggested command has loaded the time zones", async () => {
       const options = optionsWith({ default_time_zone: "Europe/Helsinki" });
-      const provide = () => ensureSettingPrerequisites(guest, optionsWith(), options);
+      const provide = () => prepareFoldersAndTimeZone(guest, optionsWith(), options);
       await room.stop();
       await rejects(provide(), /its data does not have the time zone/);
       await room.start();

@@ -6,7 +6,7 @@ import { hasJoinedCluster, shardOf, type Status } from "../../provider/datastore
 import { check, diff, update } from "../../provider/lifecycle";
 import { describeSteps as lines, type Step } from "../../provider/planning/step";
 import {
-  omitServerChangesOfMembers,
+  omitDeferredServerChanges,
   membersWaitingForCanary,
   takesMemberOutOfService,
   hideChangesWaitingForCanary,
@@ -155,7 +155,7 @@ describe("a rollout with a canary", () => {
     const planned = (observed: SeenGalera) =>
       lines(
         planGalera(
-          { members, version, pending: omitServerChangesOfMembers(back, pending) },
+          { members, version, pending: omitDeferredServerChanges(back, pending) },
           hideChangesWaitingForCanary(back, observed),
         ),
       );

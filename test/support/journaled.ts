@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { galera } from "../../provider/datastores/galera";
-import type { ClusterPlanningInputs, RawProperties } from "../../provider/document/changes";
+import type { InputsForPlanning, RawProperties } from "../../provider/document/changes";
 import type { Outputs } from "../../provider/document/inputs";
 import * as lifecycle from "../../provider/lifecycle";
 import { Fleet } from "./fleet";
@@ -62,9 +62,7 @@ export class JournaledStack {
 
   /** Creates the servers and saves the journal. Returns the cluster's inputs if it is to be created or updated. */
   async register(program: RawProperties): Promise<RawProperties | undefined> {
-    for (const { name } of (program as ClusterPlanningInputs).members.filter(
-      ({ name }) => !this.servers.includes(name),
-    )) {
+    for (const { name } of (program as InputsForPlanning).members.filter(({ name }) => !this.servers.includes(name))) {
       this.servers.push(name);
       this.fleet.seen[name] = structuredClone(galera.model.newServer);
     }
@@ -76,7 +74,7 @@ export class JournaledStack {
   /** Deletes the servers that the program no longer has, each after its guard. */
   async deleteServers(program: RawProperties): Promise<void> {
     for (const member of this.servers.filter(
-      (each) => !(program as ClusterPlanningInputs).members.some((m) => m.name === each),
+      (each) => !(program as InputsForPlanning).members.some((m) => m.name === each),
     )) {
       await lifecycle.removeGuard(member, { cluster: "galera/orders", member });
       this.servers = this.servers.filter((each) => each !== member);

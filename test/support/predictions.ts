@@ -1,6 +1,6 @@
 import {
   predictMemberStatuses,
-  preflightSeverityByNewServer,
+  selectMembersForPreflight,
   predictStoppedStatuses,
   toStoredStatuses,
 } from "../../provider/core/predict";
@@ -15,6 +15,6 @@ export const predictionsOf = <Status extends MemberStatus>(model: StatusPredicti
   allStopped: (members: string[]) => predictStoppedStatuses(model, members),
   toStored: (observed: Record<string, Status>) => toStoredStatuses(model, observed),
   newHosts: (members: string[], observed: Record<string, Status>) =>
-    preflightSeverityByNewServer(model, members, observed),
+    selectMembersForPreflight(model, members, observed),
   afterLoss: (others: Record<string, Status>, lost: Record<string, Status> = {}) => model.afterLoss!(others, lost),
 });

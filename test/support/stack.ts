@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { runtime } from "@pulumi/pulumi";
-import type { ClusterPlanningInputs, RawProperties } from "../../provider/document/changes";
+import type { InputsForPlanning, RawProperties } from "../../provider/document/changes";
 import { galera } from "../../provider/datastores/galera";
 import type { Outputs } from "../../provider/document/inputs";
 import * as lifecycle from "../../provider/lifecycle";
@@ -17,7 +17,7 @@ export class Stack {
   private inputs?: RawProperties;
 
   /** Returns the change's title and the printed lines. A server that does not exist yet is unknown. */
-  async preview(program: ClusterPlanningInputs): Promise<string[]> {
+  async preview(program: InputsForPlanning): Promise<string[]> {
     const isThere = (member: Member, key: keyof Member) =>
       this.inputs !== undefined &&
       this.outs.known.some((each) => each.name === member.name && each[key] === member[key]);
@@ -34,7 +34,7 @@ export class Stack {
   }
 
   /** Returns the actions performed on the guests. The state of a failed run is kept. */
-  async up(program: ClusterPlanningInputs): Promise<string[]> {
+  async up(program: InputsForPlanning): Promise<string[]> {
     for (const { name } of program.members) this.fleet.seen[name] ??= structuredClone(galera.model.newServer);
     const { inputs, changes } = await this.compare(program as unknown as RawProperties);
     const done = this.fleet.done.length;

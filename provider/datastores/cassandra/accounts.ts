@@ -2,9 +2,9 @@ import type { CertificateAuthority } from "../../document/inputs";
 import { waitUntil } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import type { Member } from "../../planning/spec";
-import { deriveManagementLogins } from "./configuration";
+import { deriveProviderRoleLogins } from "./configuration";
 import {
-  findWorkingSuperuserLogin,
+  findWorkingProviderLogin,
   executeCql,
   defaultSuperuser,
   canLogIn,
@@ -79,8 +79,8 @@ async function ensureProviderAccount(
   cluster: CassandraContext,
 ): Promise<RoleCredentials> {
   const { authority } = cluster;
-  const current = await waitForAdminLogin(guest, member, authority);
-  const desired = deriveManagementLogins(authority)[0]!;
+  const current = await waitForSuperuserLogin(guest, member, authority);
+  const desired = deriveProviderRoleLogins(authority)[0]!;
   if (current.password !== desired.password) await createOrUpdateRole(cluster, member, current, desired);
   return desired;
 }
@@ -92,7 +92,7 @@ const superuserSetupSeconds = 60;
  * Waits until a superuser can log in to a member, and returns the credentials that worked. It tries this package's own
  * role first, then Cassandra's default superuser.
  */
-export async function waitForAdminLogin(
+export async function waitForSuperuserLogin(
   guest: Guest,
   member: Member,
   authority: CertificateAuthority,
@@ -104,7 +104,7 @@ export async function waitForAdminLogin(
     async () => {
       try {
         account =
-          (await findWorkingSuperuserLogin(guest, member, authority)) ??
+          (await findWorkingProviderLogin(guest, member, authority)) ??
           ((await canLogIn(guest, member, defaultSuperuser)) ? defaultSuperuser : undefined);
       } catch (error) {
         if (error instanceof AuthenticationUnavailable) return error.message;

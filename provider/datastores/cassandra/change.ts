@@ -1,7 +1,7 @@
 import { differingKeys } from "../../document/unknowns";
 import { fillInMissingVersion } from "../../planning/versions";
 import type { ArgumentChange } from "../datastore";
-import { renderSettingsHashComment } from "./configuration";
+import { renderConfigHashLine } from "./configuration";
 import { nodetoolArgsForSetting } from "./liveSettings";
 import type { Options } from "./options";
 import type { Status } from "./status";
@@ -17,7 +17,7 @@ export function statusWithPendingChange(
   if (!("configured" in status)) return status;
   const settings = options ? describeChangedSettings(options.was, options.wanted) : [];
   const needsRestart =
-    options !== undefined && renderSettingsHashComment(options.was) !== renderSettingsHashComment(options.wanted);
+    options !== undefined && renderConfigHashLine(options.was) !== renderConfigHashLine(options.wanted);
   return {
     ...fillInMissingVersion(status, options?.was),
     ...((members || settings.length > 0) && { configured: false }),

@@ -24,7 +24,7 @@ export const keystoreFile = `${configDirectory}/identity.pem`;
 /** The heartbeat file, in which Cassandra records when it last ran. It is stored with the data that it describes. */
 export const heartbeatFile = `${dataPath}/heartbeat`;
 /** A copy of cassandra.yaml as it was when the server last started. It shows whether a restart is pending. */
-export const startupYamlCopyPath = "/run/datastores/options";
+export const runningConfigSnapshotPath = "/run/datastores/options";
 
 export const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
@@ -34,7 +34,7 @@ export const sha256 = (text: string): string => createHash("sha256").update(text
  * The role's password is derived from a CA's private key, which no member has. During a CA rotation the password may
  * come from any trusted CA, so the result has one entry for each. The signing CA's entry comes first.
  */
-export const deriveManagementLogins = (authority: CertificateAuthority): { name: string; password: string }[] =>
+export const deriveProviderRoleLogins = (authority: CertificateAuthority): { name: string; password: string }[] =>
   listAuthorities(authority)
     .filter(({ key }) => key !== "")
     .map(({ key }) => ({
@@ -61,7 +61,7 @@ function hashStartupSettings(options: Options): string {
  * Returns the first line of cassandra.yaml: a comment with a hash of the settings that apply only at startup. A server
  * needs a restart if it was started with a different hash.
  */
-export const renderSettingsHashComment = (options: Options): string => `# settings ${hashStartupSettings(options)}`;
+export const renderConfigHashLine = (options: Options): string => `# settings ${hashStartupSettings(options)}`;
 
 /** The TLS files for both internode and client connections. */
 const tls = {
@@ -118,7 +118,7 @@ export function renderCassandraYaml(
   };
   const lines = Object.entries(settings).map(([key, value]) => `${key}: ${JSON.stringify(value)}\n`);
   return [
-    `${renderSettingsHashComment(options)}\n# Certificates of the authority ${sha256(trustBundleOf(authority))}\n`,
+    `${renderConfigHashLine(options)}\n# Certificates of the authority ${sha256(trustBundleOf(authority))}\n`,
     ...lines,
   ].join("");
 }

@@ -3,7 +3,7 @@ import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import type { RunContext } from "../../member/runContext";
 import type { Member } from "../../planning/spec";
-import { deriveManagementLogins, caCertificateFile, clientPort } from "./configuration";
+import { deriveProviderRoleLogins, caCertificateFile, clientPort } from "./configuration";
 import type { Options } from "./options";
 
 export type CassandraContext = RunContext<Options>;
@@ -93,11 +93,11 @@ export async function canLogIn(guest: Guest, member: MemberAddress, account: Rol
  * Returns the credentials with which the provider's `datastores` role can log in to a member, or undefined if the role
  * cannot log in. It tries each password from `deriveProviderRoleLogins`.
  */
-export async function findWorkingSuperuserLogin(
+export async function findWorkingProviderLogin(
   guest: Guest,
   member: MemberAddress,
   authority: CertificateAuthority,
 ): Promise<RoleCredentials | undefined> {
-  for (const account of deriveManagementLogins(authority)) if (await canLogIn(guest, member, account)) return account;
+  for (const account of deriveProviderRoleLogins(authority)) if (await canLogIn(guest, member, account)) return account;
   return undefined;
 }

@@ -4,7 +4,7 @@ import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { isUnitConfirmedStopped, readUnitState } from "../../guest/unit";
 import { allMemberNames } from "../../member/runContext";
-import { recreateMemberAdvice } from "../../planning/versions";
+import { adviceOnRecreatingMember } from "../../planning/versions";
 import { heartbeatFile, clientPort } from "./configuration";
 import type { CassandraContext } from "./cql";
 import { readRing, countSchemaAndMajorVersions, type ClusterInfo } from "./nodetool";
@@ -12,7 +12,7 @@ import { isJoiningRing, waitForStreams } from "./streams";
 import { systemdUnitName } from "./unit";
 
 /** The timeout for operations that stream no data, such as waiting for the ring or stopping a server. */
-export const startTimeoutSeconds = 300;
+export const shortTimeoutSeconds = 300;
 
 type Ring = ClusterInfo["ring"];
 
@@ -31,7 +31,7 @@ async function readNamedRing(cluster: CassandraContext, name: string): Promise<R
  *
  * Throws if one of `others` does not respond. Skipping it could hide that `name` still owns data.
  */
-export async function readNodeStatusFromPeers(
+export async function readStatusCodesSeenByPeers(
   cluster: CassandraContext,
   others: string[],
   name: string,
@@ -104,7 +104,7 @@ export async function waitForHealthyRing(
   if (idle) await Promise.all(members.map((name) => cluster.guest(name).then(waitForStreams)));
   await waitUntil(
     `${members.join(", ")} to form a healthy ring`,
-    { seconds: startTimeoutSeconds, steady: 2, every: 2000, log: observer.log },
+    { seconds: shortTimeoutSeconds, steady: 2, every: 2000, log: observer.log },
     async () => {
       await throwIfServerExited(observer);
       const closed = await findMembersWithClosedCqlPort(cluster, members);
@@ -155,7 +155,7 @@ export async function throwIfServerExited(guest: Guest): Promise<void> {
     throw new Refused(
       "cannot start a member that was down for longer than gc_grace_seconds, because deleted rows could reappear",
       `Cassandra on ${guest.name} exited: ${log.trim()}`,
-      `if other members kept running, replace this member: ${recreateMemberAdvice}. Only if all members went down together, run \`sudo rm ${heartbeatFile}\` on each of them, then run \`pulumi up\` again`,
+      `if other members kept running, replace this member: ${adviceOnRecreatingMember}. Only if all members went down together, run \`sudo rm ${heartbeatFile}\` on each of them, then run \`pulumi up\` again`,
     );
   throw new Error(
     `Cassandra on ${guest.name} exited: ${log.trim() || "its journal shows no error"}. Check \`sudo journalctl -u ${systemdUnitName}\` on that member, fix the cause, and run \`pulumi up\` again`,

@@ -4,9 +4,9 @@ import { sh } from "../../guest/shell";
 import { markMemberStopped, writeVolumeMarker } from "../../guest/volume";
 import { allMemberNames } from "../../member/runContext";
 import type { Member } from "../../planning/spec";
-import { waitForAdminLogin } from "./accounts";
+import { waitForSuperuserLogin } from "./accounts";
 import { executeCql, type CassandraContext } from "./cql";
-import { waitForHealthyRing, readNodeStatusFromPeers, throwIfServerExited, findServingMembers } from "./gates";
+import { waitForHealthyRing, readStatusCodesSeenByPeers, throwIfServerExited, findServingMembers } from "./gates";
 import type { ActionHandler } from "./prepare";
 import { drainAndStop } from "./start";
 import { readOperationMode, readStreamProgress, stallTimeoutSeconds } from "./streams";
@@ -22,7 +22,7 @@ import { runNodetoolJob } from "./nodetoolJobs";
 export const decommissionAndStop: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   const others = (await findServingMembers(cluster)).filter((name) => name !== member.name);
-  const statusCodes = await readNodeStatusFromPeers(cluster, others, member.name);
+  const statusCodes = await readStatusCodesSeenByPeers(cluster, others, member.name);
   const mode = await readOperationMode(guest);
   const isJoining = mode.startsWith("JOINING") && statusCodes.every((each) => each.endsWith("J"));
   const ownsData = others.length === 0 || (statusCodes.length > 0 && !isJoining);
@@ -67,7 +67,7 @@ async function clearTransferredRanges({ authority }: CassandraContext, guest: Gu
   await executeCql(
     guest,
     member,
-    await waitForAdminLogin(guest, member, authority),
+    await waitForSuperuserLogin(guest, member, authority),
     "TRUNCATE system.transferred_ranges_v2;",
   );
 }

@@ -1,5 +1,10 @@
 import type { PlanContext as BaseContext } from "../../member/planContext";
-import { namesFromStatuses, memberNamesWhere, statusesWhere, type Statuses as StatusesOf } from "../../member/status";
+import {
+  memberNamesFromStatuses,
+  memberNamesWhere,
+  statusesWhere,
+  type Statuses as StatusesOf,
+} from "../../member/status";
 import {
   ownsTokens,
   isServing,
@@ -104,13 +109,13 @@ function findMissingOwners(
     lost,
     dead: [
       ...forgotten.filter((name) => ownsTokens(counted, name)),
-      ...namesFromStatuses(all).filter((name) => !lost.includes(name)),
+      ...memberNamesFromStatuses(all).filter((name) => !lost.includes(name)),
     ],
   };
 }
 
 /** Returns the members whose join, replacement or removal would stream data. */
-export const findStreamingMembers = ({ desired, serving, departing, lost, dead, joining }: PlanContext): string[] => [
+export const membersThatWillStream = ({ desired, serving, departing, lost, dead, joining }: PlanContext): string[] => [
   ...new Set([
     ...lost,
     ...joining,

@@ -11,31 +11,31 @@ import {
   parseCertificateStatus,
   observeMemberVolume,
   parsePackageStatus,
-  printCertificatesScript,
+  printCertificateStatusScript,
   printInstallStatusScript,
-  printUnheldPackageScript,
+  printPackageNotOnHoldScript,
 } from "../../member/observe";
 import { isPackageUpgradeApplied, printLastUpgradeHashScript } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
 import {
-  deriveManagementLogins,
+  deriveProviderRoleLogins,
   dataDirectoryName,
   dataPath,
   configDirectory,
-  renderSettingsHashComment,
+  renderConfigHashLine,
   cassandraYamlPath,
   renderCassandraYaml,
   requiredAptPackages,
   rackPropertiesFile,
   renderRackProperties,
-  startupYamlCopyPath,
+  runningConfigSnapshotPath,
   serverPackage,
 } from "./configuration";
 import { canLogIn, AuthenticationUnavailable, type CassandraContext } from "./cql";
 import { sstableVersionFile } from "./sstableVersion";
 import { findMembersWithClosedCqlPort, memberNameByAddress } from "./gates";
 import { readNodetoolOutput, readClusterInfo, replicationFactorsOf, type ClusterInfo } from "./nodetool";
-import { startRetryEnabledCheckScript } from "./retryService";
+import { retryServiceCheckScript } from "./retryService";
 import { seedsForMember } from "./seeds";
 import type { HostStatus, Status, RingView } from "./status";
 import { isJoiningRing } from "./streams";
@@ -147,7 +147,7 @@ function stateFromStatusCode(statusCode: string | undefined): RingView["state"] 
 
 /** Checks whether both the `admin` role and this package's own role can log in with their desired passwords. */
 async function isSecured({ passwords, authority }: CassandraContext, guest: Guest, member: Member): Promise<boolean> {
-  const providerAccount = deriveManagementLogins(authority)[0]!;
+  const providerAccount = deriveProviderRoleLogins(authority)[0]!;
   const admin = { name: "admin", password: passwords[0] };
   try {
     return (await canLogIn(guest, member, admin)) && (await canLogIn(guest, member, providerAccount));
@@ -218,13 +218,13 @@ async function observeSoftware(guest: Guest, cluster: CassandraContext, member: 
     await guest.probe(
       [
         printInstallStatusScript(serverPackage.name),
-        printUnheldPackageScript([serverPackage.name]),
+        printPackageNotOnHoldScript([serverPackage.name]),
         printLastUpgradeHashScript,
-        startRetryEnabledCheckScript,
+        retryServiceCheckScript,
         `echo "options=$(base64 -w 0 ${cassandraYamlPath} 2>/dev/null)"`,
         `echo "rack=$(base64 -w 0 ${rackPropertiesFile} 2>/dev/null)"`,
-        `echo "running=$(head -n 1 ${startupYamlCopyPath} 2>/dev/null)"`,
-        printCertificatesScript(configDirectory, cassandraYamlPath, "Certificates of the authority"),
+        `echo "running=$(head -n 1 ${runningConfigSnapshotPath} 2>/dev/null)"`,
+        printCertificateStatusScript(configDirectory, cassandraYamlPath, "Certificates of the authority"),
       ].join("\n"),
     ),
   );
@@ -237,7 +237,7 @@ async function observeSoftware(guest: Guest, cluster: CassandraContext, member: 
         renderCassandraYaml(spec, member, authority, seedsForMember(spec.members, member, hasHadData)) &&
       decodeBase64(answers.rack) === renderRackProperties(spec.options, member.name),
     hasRetry: answers.retry === "yes",
-    current: answers.running === renderSettingsHashComment(spec.options) && isPackageUpgradeApplied(answers, cluster),
+    current: answers.running === renderConfigHashLine(spec.options) && isPackageUpgradeApplied(answers, cluster),
     ...parseCertificateStatus(answers, cluster),
   };
 }

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import {
   majorVersionSchema,
-  mustBeError,
+  mustBeMessage,
   packageSourceSchema,
   restartTriggerSchema,
   upgradeTriggerSchema,
@@ -27,7 +27,7 @@ const reservedSettings: [RegExp, string][] = [
 export const reservedSettingReason = (key: string): string | undefined =>
   reservedSettings.find(([pattern]) => pattern.test(key))?.[1];
 
-const heapError = mustBeError('a size such as "512M" or "8G", as a string');
+const heapError = mustBeMessage('a size such as "512M" or "8G", as a string');
 
 /** Converts a heap size such as "8G" to MiB. */
 export const heapSizeInMib = (size: string): number => parseInt(size, 10) * (size.endsWith("G") ? 1024 : 1);
@@ -38,11 +38,11 @@ export const optionsSchema = z.strictObject({
   version: majorVersionSchema("5.0"),
   dataCenter: z
     .string()
-    .regex(/^[A-Za-z][\w-]{0,39}$/, mustBeError("a word, such as dc1"))
+    .regex(/^[A-Za-z][\w-]{0,39}$/, mustBeMessage("a word, such as dc1"))
     .default("dc1"),
   /** The racks. Members are assigned to them round-robin, in this order. */
   racks: z.array(z.string()).min(1),
-  numTokens: z.number(mustBeError("a whole number, 1 to 256")).int().min(1).max(256).default(16),
+  numTokens: z.number(mustBeMessage("a whole number, 1 to 256")).int().min(1).max(256).default(16),
   heap: z
     .string(heapError)
     .regex(/^[1-9]\d*[MG]$/, heapError)
@@ -60,7 +60,7 @@ export const optionsSchema = z.strictObject({
             `cannot be set, because this package manages it: ${reservedSettingReason(String(input))}. Remove it`,
         }),
       z.json(),
-      mustBeError("an object whose keys are setting names"),
+      mustBeMessage("an object whose keys are setting names"),
     )
     .default({}),
 });

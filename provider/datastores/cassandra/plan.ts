@@ -5,7 +5,7 @@ import {
   batchRollingUpdateSteps,
   buildPlaceholderSteps,
   sequentialSteps,
-  restartUnresponsiveSteps,
+  stepsToRestartUnresponsive,
   parallelSteps,
   stepNoteForPendingChange,
   type Step,
@@ -27,7 +27,7 @@ import {
   type Statuses,
   type RunningStatus,
 } from "./status";
-import { type PlanContext, isRingHealthy, buildPlanContext, findStreamingMembers } from "./membership";
+import { type PlanContext, isRingHealthy, buildPlanContext, membersThatWillStream } from "./membership";
 
 export type Action =
   | "install"
@@ -81,10 +81,10 @@ export function planClusterChanges(desired: DesiredClusterState, observed: Recor
     return [
       ...preparation,
       ...planStarts(returning, context),
-      ...restartUnresponsiveSteps(silent),
+      ...stepsToRestartUnresponsive(silent),
       ...announceRest(context),
     ];
-  const refused = checkNoCrossVersionStreaming(context, findStreamingMembers(context));
+  const refused = checkNoCrossVersionStreaming(context, membersThatWillStream(context));
   if (refused) throw refused;
 
   const steps = [

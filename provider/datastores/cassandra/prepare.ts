@@ -48,7 +48,7 @@ const apacheRepository = ({ version = "5.0" }: Pick<Options, "version">) => ({
 });
 
 /** The names of the Debian package and the systemd unit that installing or upgrading Cassandra affects. */
-export const cassandraPackageAndUnit = { server: serverPackage, families: [serverPackage.name], unit: systemdUnitName };
+export const installationTargets = { server: serverPackage, families: [serverPackage.name], unit: systemdUnitName };
 
 export const installCassandra: ActionHandler = async (cluster, member) => {
   const { options } = cluster.spec;
@@ -59,7 +59,7 @@ export const installCassandra: ActionHandler = async (cluster, member) => {
   const isOffered = (await guest.probe(printCandidateVersionScript(serverPackage.name))).trim() !== "";
   if (!options.packages && !isOffered) await addAptSource(guest, apacheRepository(options));
   await installDatabasePackages(cluster, member, {
-    ...cassandraPackageAndUnit,
+    ...installationTargets,
     packages: () => requiredAptPackages,
     prefer: (to, version) => pinPackageVersion(to, [serverPackage.name], `${version}.*`),
     offers: async (from) =>

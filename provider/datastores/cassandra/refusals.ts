@@ -2,7 +2,7 @@ import { Refused } from "../../errors";
 import type { Guest } from "../../guest/guest";
 import { parseKeyValues, sh } from "../../guest/shell";
 import { isUnitDown, readUnitState } from "../../guest/unit";
-import { rackPropertiesFile, rackOfMember, startupYamlCopyPath, parseCassandraYaml } from "./configuration";
+import { rackPropertiesFile, rackOfMember, runningConfigSnapshotPath, parseCassandraYaml } from "./configuration";
 import type { CassandraContext } from "./cql";
 import { heapSizeInMib } from "./options";
 import { systemdUnitName } from "./unit";
@@ -42,7 +42,7 @@ async function refusePlacementChange({ spec: { options } }: CassandraContext, gu
   const changed = [
     {
       argument: "numTokens",
-      has: parseCassandraYaml(await read(startupYamlCopyPath)).num_tokens,
+      has: parseCassandraYaml(await read(runningConfigSnapshotPath)).num_tokens,
       wanted: String(options.numTokens),
     },
     { argument: "dataCenter", has: dc, wanted: options.dataCenter },

@@ -1,13 +1,13 @@
 import type { Guest } from "../../guest/guest";
 import { parseUpstreamVersion, readInstalledVersion } from "../../guest/packages";
 import { isUnitDown, readUnitState } from "../../guest/unit";
-import { statusRowIfKeptStopped } from "../../member/report";
+import { statusRowIfStoppedOnPurpose } from "../../member/report";
 import type { Member } from "../../planning/spec";
 import type { StdinCommand, MemberStatusRow } from "../datastore";
 import { serverPackage } from "./configuration";
 import {
   cqlshCredentials,
-  findWorkingSuperuserLogin,
+  findWorkingProviderLogin,
   cqlshScript,
   executeCql,
   type RoleCredentials,
@@ -25,7 +25,11 @@ export async function reportMemberStatus(
   const guest = await cluster.guest(name);
   const state = await readUnitState(guest, systemdUnitName);
   const version = parseUpstreamVersion(await readInstalledVersion(guest, serverPackage.name));
-  const held = await statusRowIfKeptStopped(guest, { unit: state, server: "Cassandra", wanted: cluster.spec.state });
+  const held = await statusRowIfStoppedOnPurpose(guest, {
+    unit: state,
+    server: "Cassandra",
+    wanted: cluster.spec.state,
+  });
   if (held) return { ...held, version };
   if (isUnitDown(state)) return { role: "down", state, version, wrong: { what: `Cassandra on ${name} is ${state}` } };
   const { told: info, why } = await readClusterInfo(guest);
@@ -85,7 +89,7 @@ async function findAdminLogin(
   guest: Guest,
 ): Promise<{ member: Member; account: RoleCredentials }> {
   const member = [...cluster.spec.members, ...cluster.leaving].find(({ name }) => name === guest.name)!;
-  const account = await findWorkingSuperuserLogin(guest, member, cluster.authority);
+  const account = await findWorkingProviderLogin(guest, member, cluster.authority);
   if (!account)
     throw new Error(
       `cannot log in to Cassandra on ${guest.name}, because it rejects this package's role \`datastores\`. Run \`pulumi up\` to set up that role`,

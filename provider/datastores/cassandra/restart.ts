@@ -1,6 +1,6 @@
 import { allMemberNames } from "../../member/runContext";
 import { downloadPendingUpgrade } from "../../member/upgrade";
-import { configureMember, cassandraPackageAndUnit, type ActionHandler } from "./prepare";
+import { configureMember, installationTargets, type ActionHandler } from "./prepare";
 import { waitForHealthyRing, findMembersAcceptingClients, findServingMembers } from "./gates";
 import { startMember, drainAndStop } from "./start";
 
@@ -17,7 +17,7 @@ export const restartMember: ActionHandler = async (cluster, member, step) => {
   if (!isSilent) await waitForHealthyRing(cluster, [...others, member.name], guest, { idle: true });
   // Recovering an unresponsive server must not depend on a package repository, so its upgrade waits for a later
   // restart.
-  const upgrade = isSilent ? undefined : await downloadPendingUpgrade(cluster, member, cassandraPackageAndUnit);
+  const upgrade = isSilent ? undefined : await downloadPendingUpgrade(cluster, member, installationTargets);
   await drainAndStop(guest);
   if (isSilent) await configureMember(cluster, member, step);
   const failure = await upgrade?.();

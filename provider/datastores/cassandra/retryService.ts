@@ -6,7 +6,7 @@ const retryUnit = "datastores-cassandra-retry.service";
 const retryScript = "/usr/local/lib/datastores/cassandra-retry";
 
 /** A shell command that prints `retry=yes` if the retry service is enabled (see `installStartRetryService`). */
-export const startRetryEnabledCheckScript = sh`! systemctl is-enabled --quiet ${retryUnit} 2>/dev/null || echo retry=yes`;
+export const retryServiceCheckScript = sh`! systemctl is-enabled --quiet ${retryUnit} 2>/dev/null || echo retry=yes`;
 
 /**
  * Returns a boot script that retries a failed Cassandra start as soon as a seed is reachable.

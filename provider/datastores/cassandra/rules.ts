@@ -7,9 +7,14 @@ import {
   checkOtherMembersAreServing,
   type SafetyRule as RuleOf,
 } from "../../member/rules";
-import { namesFromStatuses, memberNamesWhere, statusesWhere, type Statuses as StatusesOf } from "../../member/status";
+import {
+  memberNamesFromStatuses,
+  memberNamesWhere,
+  statusesWhere,
+  type Statuses as StatusesOf,
+} from "../../member/status";
 import type { Membership as BaseMembership } from "../../member/membership";
-import { recreateMemberAdvice, type MajorUpgrade } from "../../planning/versions";
+import { adviceOnRecreatingMember, type MajorUpgrade } from "../../planning/versions";
 import {
   maxReplicationFactor,
   describeMembers,
@@ -65,7 +70,7 @@ const willBeRestarted = (status: Status, { staying }: Membership): boolean =>
 /** Returns the names of the members that are in one of these ring states. */
 function namesInRingState(statuses: StatusesOf<Status>, ...states: MemberRingState[]): string[] {
   const ringStates = ringStatesByMember(statuses);
-  return namesFromStatuses(statuses).filter((name) => states.includes(ringStates.get(name)!));
+  return memberNamesFromStatuses(statuses).filter((name) => states.includes(ringStates.get(name)!));
 }
 
 /**
@@ -81,7 +86,7 @@ const findMissingOwners = ({ counted, forgotten }: Membership): string[] =>
 /** Refuses if the serving members are in different rings, or if they see a live node that is not a member. */
 const checkSingleRing: Rule = ({ counted, forgotten }) => {
   const serving = runningMembers(counted).filter(([, view]) => isServing(view));
-  const known = [...namesFromStatuses(counted), ...forgotten];
+  const known = [...memberNamesFromStatuses(counted), ...forgotten];
   const mismatched = serving.filter(
     ([, { ring }]) =>
       Object.entries(ring).some(([name, letters]) => !known.includes(name) && !letters.startsWith("D")) ||
@@ -99,7 +104,7 @@ const checkSingleRing: Rule = ({ counted, forgotten }) => {
  * Refuses if the ring lists a down node that is not a member. Only a user can confirm that the node is gone for good.
  */
 const checkNoUnknownDeadNodes: Rule = ({ counted, forgotten }) => {
-  const known = [...namesFromStatuses(counted), ...forgotten];
+  const known = [...memberNamesFromStatuses(counted), ...forgotten];
   const observers = runningMembers(counted).filter(
     ([, view]) => isServing(view) && Object.keys(view.ring).some((name) => !known.includes(name)),
   );
@@ -157,7 +162,7 @@ const checkSafeToBootstrap: Rule = ({ counted, staying }) => {
   return new Refused(
     "cannot bootstrap a new ring while another member is running or has data",
     describeMembers(counted),
-    `bring back a member of the ring that ${namesFromStatuses(holders).join(", ")} belonged to, by starting its server or attaching its volume. To discard the data instead, delete the servers and volumes of ${namesFromStatuses(holders).join(", ")} with \`openstack server delete\` and \`openstack volume delete\`. Then run \`pulumi refresh\` and \`pulumi up\``,
+    `bring back a member of the ring that ${memberNamesFromStatuses(holders).join(", ")} belonged to, by starting its server or attaching its volume. To discard the data instead, delete the servers and volumes of ${memberNamesFromStatuses(holders).join(", ")} with \`openstack server delete\` and \`openstack volume delete\`. Then run \`pulumi refresh\` and \`pulumi up\``,
   );
 };
 
@@ -227,8 +232,8 @@ const checkAtMostOneOrphan: Rule = ({ counted, staying }) => {
   const [running] = namesInRingState(counted, "serves");
   return new Refused(
     "cannot add several members that have data but are unknown to the running ring",
-    `${describeMembers(counted)}; the ring of ${running} does not include ${namesFromStatuses(orphans).join(", ")}`,
-    `decide which data is correct; \`sudo nodetool status\` on ${running} shows the running ring. To keep the running ring, do this for each stopped member, one at a time: ${recreateMemberAdvice}. To keep the stopped members' data, run \`sudo systemctl stop cassandra\` on each running member, and move that member's /var/lib/datastore/cassandra aside`,
+    `${describeMembers(counted)}; the ring of ${running} does not include ${memberNamesFromStatuses(orphans).join(", ")}`,
+    `decide which data is correct; \`sudo nodetool status\` on ${running} shows the running ring. To keep the running ring, do this for each stopped member, one at a time: ${adviceOnRecreatingMember}. To keep the stopped members' data, run \`sudo systemctl stop cassandra\` on each running member, and move that member's /var/lib/datastore/cassandra aside`,
   );
 };
 
@@ -305,7 +310,7 @@ export function checkNoCrossVersionStreaming(
   const serving = runningMembers(counted).filter(([, status]) => isServing(status));
   const versions = new Set(serving.flatMap(([, { version }]) => version ?? []));
   const isMixed = versions.size > 1;
-  const changes = namesFromStatuses(serving).flatMap((name) =>
+  const changes = memberNamesFromStatuses(serving).flatMap((name) =>
     upgrades[name] ? [`${name} would be upgraded to ${upgrades[name].to}`] : [],
   );
   if (movers.length === 0 || (changes.length === 0 && !isMixed)) return undefined;

@@ -12,7 +12,7 @@ import type { Member } from "../../planning/spec";
 import { dataPath, cassandraYamlPath, renderCassandraYaml, serverPackage } from "./configuration";
 import type { CassandraContext } from "./cql";
 import { recordInitialSstableVersion } from "./sstableVersion";
-import { waitForHealthyRing, findMembersAcceptingClients, throwIfServerExited, startTimeoutSeconds } from "./gates";
+import { waitForHealthyRing, findMembersAcceptingClients, throwIfServerExited, shortTimeoutSeconds } from "./gates";
 import { writeAndApplySettings, type ActionHandler } from "./prepare";
 import { stallTimeoutSeconds } from "./streams";
 import { oneTimeJvmOptionsFile, systemdUnitName } from "./unit";
@@ -103,7 +103,7 @@ const waitForStart = (guest: Guest): Promise<void> =>
 /** Stops a server, after disconnecting its clients and flushing its data to disk with `nodetool drain`. */
 export async function drainAndStop(guest: Guest): Promise<void> {
   await guest.run(
-    sh`systemctl is-active --quiet ${systemdUnitName} && timeout ${startTimeoutSeconds} sh -c 'nodetool disablebinary && nodetool drain' >/dev/null 2>&1 || true
-timeout ${startTimeoutSeconds} systemctl stop ${systemdUnitName}`,
+    sh`systemctl is-active --quiet ${systemdUnitName} && timeout ${shortTimeoutSeconds} sh -c 'nodetool disablebinary && nodetool drain' >/dev/null 2>&1 || true
+timeout ${shortTimeoutSeconds} systemctl stop ${systemdUnitName}`,
   );
 }

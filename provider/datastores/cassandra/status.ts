@@ -1,6 +1,6 @@
 import {
-  describeVolumeMarker,
-  describeNeitherUpNorDown,
+  removedOrStoppedSuffix,
+  describeIndeterminateStatus,
   summarizeMembers,
   type CommonHostStatus as PreparedMember,
   type DatastoreStatus,
@@ -119,8 +119,8 @@ export const describeMembers = (statuses: Statuses): string => summarizeMembers(
 
 function describeMember(status: Status): string {
   if (status.is === "up") return describeRunningMember(status);
-  if (status.is !== "down") return describeNeitherUpNorDown(status);
-  return `${describeDownMember(status)}${describeVolumeMarker(status)}`;
+  if (status.is !== "down") return describeIndeterminateStatus(status);
+  return `${describeDownMember(status)}${removedOrStoppedSuffix(status)}`;
 }
 
 function describeDownMember({ data, hasHadData }: Extract<Status, { is: "down" }>): string {

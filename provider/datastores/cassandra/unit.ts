@@ -7,7 +7,7 @@ import {
   cassandraYamlPath,
   clientPort,
   rackPropertiesFile,
-  startupYamlCopyPath,
+  runningConfigSnapshotPath,
   serverPackage,
 } from "./configuration";
 import { heapSizeInMib } from "./options";
@@ -64,7 +64,7 @@ WantedBy=multi-user.target
  */
 export async function installSystemdUnit(cluster: CassandraContext, guest: Guest, address: string): Promise<void> {
   await guest.write(`/etc/systemd/system/${systemdUnitName}`, unitText(cluster.spec.options.heap, address));
-  const snapshotOptions = `mkdir -p /run/datastores; cp ${cassandraYamlPath} ${startupYamlCopyPath}`;
+  const snapshotOptions = `mkdir -p /run/datastores; cp ${cassandraYamlPath} ${runningConfigSnapshotPath}`;
   await installStartGuard(guest, systemdUnitName, {
     server: serverPackage.name,
     user: "cassandra",

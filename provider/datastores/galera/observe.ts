@@ -8,14 +8,14 @@ import {
   parseCertificateStatus,
   observeMemberVolume,
   parsePackageStatus,
-  printCertificatesScript,
+  printCertificateStatusScript,
   printInstallStatusScript,
-  printUnheldPackageScript,
+  printPackageNotOnHoldScript,
 } from "../../member/observe";
 import { isPackageUpgradeApplied, printLastUpgradeHashScript } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
 import { printRecoveryStatusScript } from "./recovery/agent";
-import { usesOldVersionDefaultsShellTest } from "./upgrade/versionDefaults";
+import { usesOldDefaultsShellTest } from "./upgrade/versionDefaults";
 import {
   certificateDirectory,
   removedCaChecksumsFile,
@@ -252,12 +252,12 @@ async function observeSoftware(
   const output = await guest.probe(
     [
       printInstallStatusScript(vendor.server),
-      `! ${usesOldVersionDefaultsShellTest} || echo older=yes`,
-      printUnheldPackageScript(vendor.families),
+      `! ${usesOldDefaultsShellTest} || echo older=yes`,
+      printPackageNotOnHoldScript(vendor.families),
       printLastUpgradeHashScript,
       printRecoveryStatusScript(guest, spec, member),
       `echo "options=$(base64 -w 0 ${vendor.optionsFile} 2>/dev/null)"`,
-      printCertificatesScript(certificateDirectory, vendor.optionsFile, "Certificates of the authority"),
+      printCertificateStatusScript(certificateDirectory, vendor.optionsFile, "Certificates of the authority"),
       `echo "dropped=$(tr '\\n' ' ' 2>/dev/null <${removedCaChecksumsFile})"`,
       `[ ! -e ${runningOptionsFile} ] || { echo ---; cat ${runningOptionsFile}; }`,
     ].join("\n"),

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import {
   majorVersionSchema,
-  mustBeError,
+  mustBeMessage,
   packageSourceSchema,
   restartTriggerSchema,
   upgradeTriggerSchema,
@@ -145,14 +145,14 @@ const maxValueBytes = 4000;
  */
 const valueTerminators = /[\0\r\n]/;
 
-const sizeError = mustBeError('a string in Galera\'s size notation, such as "512M" or "2G"');
+const sizeError = mustBeMessage('a string in Galera\'s size notation, such as "512M" or "2G"');
 
 export const optionsSchema = z
   .strictObject({
     restartTrigger: restartTriggerSchema,
     upgradeTrigger: upgradeTriggerSchema,
     packages: packageSourceSchema,
-    vendor: z.enum(["mariadb", "percona"], mustBeError('"mariadb" or "percona"')),
+    vendor: z.enum(["mariadb", "percona"], mustBeMessage('"mariadb" or "percona"')),
     version: majorVersionSchema("10.11"),
     gcacheSize: z
       .string(sizeError)
@@ -182,9 +182,9 @@ export const optionsSchema = z
             z.number(),
             z.boolean(),
           ],
-          mustBeError("the option's value, as a string"),
+          mustBeMessage("the option's value, as a string"),
         ),
-        mustBeError("an object whose keys are option names"),
+        mustBeMessage("an object whose keys are option names"),
       )
       .superRefine((configuration, context) => {
         for (const [key, value] of Object.entries(configuration).filter(

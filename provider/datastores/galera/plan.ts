@@ -11,7 +11,7 @@ import {
   batchRollingUpdateSteps,
   maxUnavailableForQuorum,
   sequentialSteps,
-  restartUnresponsiveSteps,
+  stepsToRestartUnresponsive,
   parallelSteps,
   stepNoteForPendingChange,
   type Step,
@@ -19,14 +19,14 @@ import {
 import { planShutdown } from "../../planning/shutdown";
 import type { DesiredClusterState } from "../../planning/spec";
 import { trustsObsoleteCa, defaultCaNames } from "../../security/authorities";
-import { wasDataGivenUpInForcedRecovery } from "./recovery/decision";
-import { planDefaultsSwitchAfterUpgrade, upgradePaths } from "./upgrade/upgradePaths";
+import { wasDataAbandonedByOperator } from "./recovery/decision";
+import { planSwitchToNewDefaults, upgradePaths } from "./upgrade/upgradePaths";
 import { planLockoutRecovery } from "./accounts/lockout";
 import { model } from "./model";
 import {
-  resolveForcedBootstrap,
+  chooseForcedClusterStart,
   chooseBootstrapMember,
-  chooseBootstrapOrRecover,
+  chooseClusterStartAction,
   type ClusterStartChoice,
 } from "./recovery/origin";
 import { checkDonorVersion, checkSafetyRules } from "./rules";
@@ -110,7 +110,7 @@ export function plan(desired: DesiredClusterState, observed: Record<string, Stat
   // These members had time to re-form the cluster and did not. Their data can be inspected only once they are stopped,
   // so the member to start from is chosen afterwards.
   if (withoutQuorum.length > 0)
-    return [{ do: "stop", on: withoutQuorum }, placeholderStep(chooseBootstrapOrRecover(counted))];
+    return [{ do: "stop", on: withoutQuorum }, placeholderStep(chooseClusterStartAction(counted))];
 
   const context = buildPlanContext(commonContext);
   const { guests, running } = context;
@@ -132,11 +132,11 @@ export function plan(desired: DesiredClusterState, observed: Record<string, Stat
     ...secureAccounts(context),
     ...cleanJoiningMembers(context),
     ...joinMembers(context),
-    ...restartUnresponsiveSteps(context.unconfigured),
+    ...stepsToRestartUnresponsive(context.unconfigured),
     ...upgradeRunningMembers(context),
     ...restartMembers(context),
     ...removeLeavingMembers(context),
-    ...planDefaultsSwitchAfterUpgrade(desired, observed, context.upgrades),
+    ...planSwitchToNewDefaults(desired, observed, context.upgrades),
   ];
   return [...steps, ...finalVerifyStep(steps, context)];
 }
@@ -216,7 +216,7 @@ function buildPlanContext(context: CommonPlanContext<Status>): PlanContext {
 }
 
 const chooseStart = ({ recovery }: DesiredClusterState, counted: Statuses): ClusterStartChoice | undefined =>
-  recovery ? resolveForcedBootstrap(recovery, counted) : chooseBootstrapMember(counted);
+  recovery ? chooseForcedClusterStart(recovery, counted) : chooseBootstrapMember(counted);
 
 /**
  * Handles the case in which the whole plan cannot be made yet. Returns the steps to run before the members are observed
@@ -226,9 +226,9 @@ function stepsBeforeReplanning({ running, silent, unconfigured, start, counted }
   // Either no member reports whether a cluster is running, or an unresponsive member is about to get a larger volume.
   // Planning continues once these members respond.
   if ((running.length === 0 && silent.length > 0) || unconfigured.length < silent.length)
-    return [...restartUnresponsiveSteps(unconfigured), placeholderStep("verify")];
+    return [...stepsToRestartUnresponsive(unconfigured), placeholderStep("verify")];
   // Servers were replaced, and the seqno of their data can be recovered only after the database is installed.
-  return running.length === 0 && !start ? [placeholderStep(chooseBootstrapOrRecover(counted))] : [];
+  return running.length === 0 && !start ? [placeholderStep(chooseClusterStartAction(counted))] : [];
 }
 
 /**
@@ -272,7 +272,7 @@ function cleanJoiningMembers({ observed, counted, running, seed, start, joining 
   const clusterUuid = stateUuidOf(observed[running[0] ?? seed[0]!]!);
   const origin = counted.filter(([name]) => [...running, ...seed].includes(name));
   const abandoned = joining.filter((name) =>
-    start?.over ? name in start.over : wasDataGivenUpInForcedRecovery(origin, name, observed[name]!),
+    start?.over ? name in start.over : wasDataAbandonedByOperator(origin, name, observed[name]!),
   );
   const fromOtherCluster = joining.filter(
     (name) => !abandoned.includes(name) && leftWithDifferentUuid(clusterUuid, observed[name]!),

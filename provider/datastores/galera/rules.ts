@@ -1,7 +1,7 @@
 import { Refused } from "../../errors";
-import { recreateMemberAdvice } from "../../planning/versions";
+import { adviceOnRecreatingMember } from "../../planning/versions";
 import type { RecoveryDecision } from "../../planning/spec";
-import { wasDataGivenUpInForcedRecovery, errorSuggestingForcedRecovery } from "./recovery/decision";
+import { wasDataAbandonedByOperator, refusalSuggestingForcedRecovery } from "./recovery/decision";
 import {
   checkAllMemberStatesKnown,
   firstRefusal,
@@ -9,7 +9,7 @@ import {
   checkOtherMembersAreServing,
   type SafetyRule as RuleOf,
 } from "../../member/rules";
-import { namesFromStatuses, memberNamesWhere, statusesWhere } from "../../member/status";
+import { memberNamesFromStatuses, memberNamesWhere, statusesWhere } from "../../member/status";
 import type { Membership as MembershipOf } from "../../member/membership";
 import {
   describeMembers,
@@ -56,7 +56,7 @@ const membersWithRelevantData = ({ running, counted, staying }: Membership): Sta
  * Filters out the members whose data the operator abandoned in a forced recovery, so that the safety rules ignore them.
  */
 const withoutAbandonedMembers = (statuses: Statuses, running: Statuses): Statuses =>
-  statuses.filter(([name, status]) => !wasDataGivenUpInForcedRecovery(running, name, status));
+  statuses.filter(([name, status]) => !wasDataAbandonedByOperator(running, name, status));
 
 /**
  * Refuses if a member that once had data now has none.
@@ -78,7 +78,7 @@ const checkNoDataVanished: Rule = (membership) => {
     "attach the volume that has the member's data. If that volume is lost and other members have the data, delete the member's server and volume, then run `pulumi refresh` and `pulumi up`";
   return running.length > 0
     ? new Refused(rule, describeMembers(counted), wayForward)
-    : errorSuggestingForcedRecovery(rule, counted, wayForward);
+    : refusalSuggestingForcedRecovery(rule, counted, wayForward);
 };
 
 /**
@@ -130,7 +130,7 @@ export function checkNoMemberHasNewerWrites({
 }): Refused | undefined {
   const newer = membersAheadOfCluster(running, withoutAbandonedMembers(statuses, running));
   if (newer.length === 0) return undefined;
-  const names = namesFromStatuses(newer).join(", ");
+  const names = memberNamesFromStatuses(newer).join(", ");
   return new Refused(
     "cannot join a member that has newer writes than the running cluster, because joining would erase them",
     describeMembers(statuses),
@@ -165,7 +165,7 @@ export function checkDonorVersion(
     "cannot add a member without data to the cluster, because its state transfer needs a donor with the same major version",
     `${emptyJoiners.join(", ")} would run ${desiredVersion}, but ${versions}`,
     wasOpenedByNewVersion
-      ? `${wayForward}. Version ${desiredVersion} has already opened the member's data, so after reverting both arguments, ${recreateMemberAdvice}`
+      ? `${wayForward}. Version ${desiredVersion} has already opened the member's data, so after reverting both arguments, ${adviceOnRecreatingMember}`
       : wayForward,
   );
 }
@@ -178,7 +178,7 @@ const checkSingleCluster: Rule = ({ counted, staying, running, forgotten }) => {
   const mayBeCounted = (status: Status, name: string) =>
     forgotten.length > 0
       ? isUpOrStarting(status)
-      : namesFromStatuses(staying).includes(name) || isRunningOrStartsAtBoot(status);
+      : memberNamesFromStatuses(staying).includes(name) || isRunningOrStartsAtBoot(status);
   const maxSize = statusesWhere(counted, mayBeCounted).length;
   if (forgotten.length === 0 && size > maxSize)
     return new Refused(

@@ -1,6 +1,6 @@
 import {
-  describeVolumeMarker,
-  describeNeitherUpNorDown,
+  removedOrStoppedSuffix,
+  describeIndeterminateStatus,
   summarizeMembers,
   statusesWhere,
   type UnobservedMemberStatus,
@@ -163,8 +163,8 @@ function describeMember(status: Status): string {
     const component = status.primary ? "Primary" : "non-Primary";
     return `up (${component}, ${status.state}, size ${status.size}, ${status.uuid}${position})`;
   }
-  if (status.is !== "down") return describeNeitherUpNorDown(status);
-  return `down ${describeData(status.data, status.hasHadData)}${describeVolumeMarker(status)}`;
+  if (status.is !== "down") return describeIndeterminateStatus(status);
+  return `down ${describeData(status.data, status.hasHadData)}${removedOrStoppedSuffix(status)}`;
 }
 
 function describeData(data: DataDirectoryState, hasHadData: boolean): string {

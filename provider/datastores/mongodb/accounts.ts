@@ -5,9 +5,9 @@ import { getOrCreateSharedKey } from "./keyFile";
 import type { ActionHandler } from "./prepare";
 import { roleOf } from "./roles";
 import {
-  administratorLogin,
-  providerUserLogin,
-  runCommandUnchecked,
+  administratorCredentials,
+  providerCredentials,
+  runCommandAllowingFailure,
   serverAcceptsLogin,
   majorityWriteConcern,
   providerUserName,
@@ -26,8 +26,8 @@ const isConfigServer = ({ name }: Guest): boolean => roleOf(name) === "config";
  * `admin` user. The config servers also have the `datastores` user, with which the provider logs in to routers.
  */
 export async function hasDesiredPasswords({ passwords }: MongoDbContext, primary: Guest): Promise<boolean> {
-  if (isConfigServer(primary) && !(await serverAcceptsLogin(primary, providerUserLogin))) return false;
-  return serverAcceptsLogin(primary, administratorLogin(passwords[0]));
+  if (isConfigServer(primary) && !(await serverAcceptsLogin(primary, providerCredentials))) return false;
+  return serverAcceptsLogin(primary, administratorCredentials(passwords[0]));
 }
 
 /** Creates the users of a replica set, or updates their passwords if they already exist. */
@@ -40,7 +40,7 @@ export async function createOrUpdateUsers(cluster: MongoDbContext, primary: Gues
 async function createOrUpdateUser(primary: Guest, name: string, password: string): Promise<void> {
   const account = { pwd: password, roles: ["root"], ...majorityWriteConcern };
   const create = { createUser: name, ...account };
-  const reply = await runCommandUnchecked(primary, create);
+  const reply = await runCommandAllowingFailure(primary, create);
   if (reply.errmsg?.includes("already exists")) await runCommand(primary, { updateUser: name, ...account });
   else requireCommandSuccess(primary, create, reply);
 }

@@ -11,13 +11,13 @@ export interface ShardEntry {
  * The document that the provider stores in the `admin` database while it has the balancer paused. If `pulumi up` is
  * interrupted, this document tells the next run to resume the balancer.
  */
-export const balancerPausedRecord = { collection: "datastores", document: { _id: "balancer paused" } };
+export const balancerPauseMarker = { collection: "datastores", document: { _id: "balancer paused" } };
 
 /** The queries that read the shard list and the balancer state from a config server. */
 export const shardingStateQueries: Command[] = [
   buildFindCommand("config.shards"),
   buildFindCommand("config.settings", { _id: "balancer" }),
-  buildFindCommand(`admin.${balancerPausedRecord.collection}`, balancerPausedRecord.document),
+  buildFindCommand(`admin.${balancerPauseMarker.collection}`, balancerPauseMarker.document),
 ];
 
 export type ShardingStateReplies = [

@@ -21,12 +21,12 @@ export const certificateKeyFile = `${configDirectory}/identity.pem`;
 /** The file with the shared secret that members use to authenticate to each other. */
 export const keyFile = `${configDirectory}/keyfile`;
 /** The path of a copy of the server's config file, made at each start. It shows which settings are in effect. */
-export const runningConfigCopyFile = "/run/datastores/options";
+export const startupConfigSnapshotFile = "/run/datastores/options";
 /**
  * A marker file that keeps a router stopped: while it exists, mongos does not start, even after a reboot. Only routers
  * use this file. Other members record on their data volume that they must stay stopped.
  */
-export const keepRouterStoppedFile = `${configDirectory}/held`;
+export const routerStopMarkerFile = `${configDirectory}/held`;
 
 const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
@@ -46,7 +46,7 @@ export const seedListOf = (members: Member[]): string =>
  * Returns the first line of the server's config file: a comment with a hash of the user's settings and triggers. A
  * running server needs a restart if it was started with a different first line.
  */
-export function renderSettingsHashComment(
+export function renderConfigFileHeader(
   { configuration, restartTrigger = "", upgradeTrigger = "" }: Options,
   member: string,
 ): string {
@@ -81,7 +81,7 @@ export function renderServerConfigFile(
         }),
     ...options.configuration[role],
   };
-  return `${renderSettingsHashComment(options, self.name)}
+  return `${renderConfigFileHeader(options, self.name)}
 # Certificates of the authority ${sha256(trustBundleOf(authority))}
 ${JSON.stringify(expandDottedKeys(settings), undefined, 2)}
 `;

@@ -1,5 +1,5 @@
 import { Refused } from "../../errors";
-import { namesFromStatuses } from "../../member/status";
+import { memberNamesFromStatuses } from "../../member/status";
 import type { RecoveryDecision } from "../../planning/spec";
 import { hashMemberOptimes, formatLastAppliedOptime } from "./evidence";
 import { memberGroupNameOf } from "./roles";
@@ -20,7 +20,7 @@ interface Votes {
  * Lists the voting members of a replica set that has no primary, and which of them are available. Returns undefined if
  * the set has a primary or was never initiated.
  */
-export function tallyVotersIfNoPrimary({ statuses, primary }: ReplicaSet): Votes | undefined {
+export function votersOfSetWithoutPrimary({ statuses, primary }: ReplicaSet): Votes | undefined {
   const views = runningMembers(statuses).filter(([, view]) => view.set !== undefined && view.state !== "removed");
   const best = memberWithNewestData(views);
   if (primary || !best) return undefined;
@@ -28,20 +28,20 @@ export function tallyVotersIfNoPrimary({ statuses, primary }: ReplicaSet): Votes
   return {
     newestMember: best,
     voters,
-    available: namesFromStatuses(views.filter(([name, view]) => voters.includes(name) && isServingClients(view))),
+    available: memberNamesFromStatuses(views.filter(([name, view]) => voters.includes(name) && isServingClients(view))),
   };
 }
 
 /** Returns whether a replica set has too few available voters to elect a primary. */
 export function hasLostMajority(set: ReplicaSet): boolean {
-  const votes = tallyVotersIfNoPrimary(set);
+  const votes = votersOfSetWithoutPrimary(set);
   return votes !== undefined && votes.available.length <= votes.voters.length / 2;
 }
 
 /** Returns the members that the user may choose for a forced recovery: the available voters with the newest data. */
 function recoveryCandidates(set: ReplicaSet): string[] {
-  const { newestMember, available } = tallyVotersIfNoPrimary(set)!;
-  return namesFromStatuses(
+  const { newestMember, available } = votersOfSetWithoutPrimary(set)!;
+  return memberNamesFromStatuses(
     set.statuses.filter(
       ([name, status]) =>
         available.includes(name) && formatLastAppliedOptime(status) === formatLastAppliedOptime(newestMember[1]),
@@ -54,7 +54,7 @@ function recoveryCandidates(set: ReplicaSet): string[] {
  * accept writes. A forced recovery would then create a second primary.
  */
 const unobservedVoters = (set: ReplicaSet): string[] =>
-  tallyVotersIfNoPrimary(set)!.voters.filter((name) => !namesFromStatuses(set.statuses).includes(name));
+  votersOfSetWithoutPrimary(set)!.voters.filter((name) => !memberNamesFromStatuses(set.statuses).includes(name));
 
 /** Returns the part of an error message that tells the user how to recover a replica set that lost its majority. */
 export function adviceForLostMajority(set: ReplicaSet): string {

@@ -3,14 +3,14 @@ import { waitUntil, type ProgressCounters } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import { measureVolumeIo } from "../../guest/traffic";
 import { writeVolumeMarker } from "../../guest/volume";
-import { oncePerStepHandler } from "../../member/runContext";
+import { handlerThatRunsOncePerStep } from "../../member/runContext";
 import { memberNamesOf } from "../../planning/spec";
 import type { MongoDbContext } from "./configuration";
 import { findRunningRouter, noProgressTimeoutSeconds } from "./healthChecks";
 import type { ActionHandler } from "./prepare";
 import { memberGroupNameOf, roleOf } from "./roles";
 import { pollLongRunningCommand, listShards } from "./sharding";
-import { runReadCommands, runCommandUnchecked, requireCommandSuccess, type CommandReply } from "./mongosh";
+import { runReadCommands, runCommandAllowingFailure, requireCommandSuccess, type CommandReply } from "./mongosh";
 
 /** The reply to `removeShard`. */
 interface RemoveShardReply extends CommandReply {
@@ -26,34 +26,36 @@ interface RemoveShardReply extends CommandReply {
  * Moves a shard's data to the other shards, then removes the shard from the cluster. If `pulumi up` is interrupted, the
  * balancer continues to move chunks on its own.
  */
-export const drainShard: ActionHandler = oncePerStepHandler(async (cluster, members, { argument: shard = "" }) => {
-  const router = await findRunningRouter(cluster);
-  await refuseJumboChunks(router, shard);
-  for (const member of members)
-    await writeVolumeMarker(await cluster.guest(member.name), cluster.spec.owner, member, {
-      hasHadData: true,
-      left: true,
-    });
-  const sourceMember = await cluster.guest(members[0]!.name);
-  const chunks = { most: 0, left: 0 };
-  const progress = async (): Promise<ProgressCounters> => ({
-    "chunks moved": chunks.most - chunks.left,
-    ...(await measureVolumeIo(sourceMember)),
-  });
-  const waitOptions = { seconds: noProgressTimeoutSeconds, every: 5000, log: router.log, progress };
-  await waitUntil(`the data of ${shard} to move`, waitOptions, async () => {
-    const command = { removeShard: shard };
-    const reply = await runCommandUnchecked<RemoveShardReply>(router, command);
-    if (reply.codeName === "ShardNotFound" || requireCommandSuccess(router, command, reply).state === "completed")
-      return true;
-    if (!reply.remaining) return "the balancer is starting to drain the shard";
-    chunks.left = reply.remaining.chunks;
-    chunks.most = Math.max(chunks.most, chunks.left);
-    if (chunks.left === 0) return moveUnshardedData(cluster, router, reply);
+export const drainShard: ActionHandler = handlerThatRunsOncePerStep(
+  async (cluster, members, { argument: shard = "" }) => {
+    const router = await findRunningRouter(cluster);
     await refuseJumboChunks(router, shard);
-    return `${chunks.left} chunks remain`;
-  });
-});
+    for (const member of members)
+      await writeVolumeMarker(await cluster.guest(member.name), cluster.spec.owner, member, {
+        hasHadData: true,
+        left: true,
+      });
+    const sourceMember = await cluster.guest(members[0]!.name);
+    const chunks = { most: 0, left: 0 };
+    const progress = async (): Promise<ProgressCounters> => ({
+      "chunks moved": chunks.most - chunks.left,
+      ...(await measureVolumeIo(sourceMember)),
+    });
+    const waitOptions = { seconds: noProgressTimeoutSeconds, every: 5000, log: router.log, progress };
+    await waitUntil(`the data of ${shard} to move`, waitOptions, async () => {
+      const command = { removeShard: shard };
+      const reply = await runCommandAllowingFailure<RemoveShardReply>(router, command);
+      if (reply.codeName === "ShardNotFound" || requireCommandSuccess(router, command, reply).state === "completed")
+        return true;
+      if (!reply.remaining) return "the balancer is starting to drain the shard";
+      chunks.left = reply.remaining.chunks;
+      chunks.most = Math.max(chunks.most, chunks.left);
+      if (chunks.left === 0) return moveUnshardedData(cluster, router, reply);
+      await refuseJumboChunks(router, shard);
+      return `${chunks.left} chunks remain`;
+    });
+  },
+);
 
 /** Throws if a shard has jumbo chunks. The balancer cannot move them, so the shard would never finish draining. */
 async function refuseJumboChunks(router: Guest, shard: string): Promise<void> {

@@ -3,7 +3,7 @@ import { sh } from "../../guest/shell";
 import { moveOldDataAside } from "../../member/dataDirectory";
 import { mountDataVolume } from "../../member/prepare";
 import { updateUserPasswords } from "./accounts";
-import { dataDirectoryPath, keepRouterStoppedFile } from "./configuration";
+import { dataDirectoryPath, routerStopMarkerFile } from "./configuration";
 import { drainShard } from "./drain";
 import { waitForHealthyReplicaSet, healthCheckTimeoutSeconds } from "./healthChecks";
 import { initiateReplicaSet, joinReplicaSet, markVolumeAsHoldingData } from "./join";
@@ -40,7 +40,7 @@ const verify: ActionHandler = async (cluster, member, { on }) => {
         return replies.find(({ ok }) => ok !== 1)?.errmsg ?? true;
       },
     );
-    await guest.run(sh`rm -f ${keepRouterStoppedFile}`);
+    await guest.run(sh`rm -f ${routerStopMarkerFile}`);
     return;
   }
   const setMembers = replicaSetMembersOf(cluster, member.name).filter((name) => on.includes(name));

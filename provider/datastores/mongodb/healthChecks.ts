@@ -26,7 +26,7 @@ export const healthCheckTimeoutSeconds = 300;
 export const noProgressTimeoutSeconds = 1800;
 
 /** Queries the replication state of these members in parallel. An unreachable member gets an undefined `state`. */
-export async function queryReplicationOfMembers(
+export async function queryReplicationStates(
   cluster: MongoDbContext,
   members: string[],
 ): Promise<Map<string, ReplicationInfo>> {
@@ -68,7 +68,7 @@ export async function waitForPrimary(cluster: MongoDbContext, member: string): P
     `${memberGroupNameOf(member)} to have a primary`,
     { seconds: healthCheckTimeoutSeconds, every: 2000, log },
     async () => {
-      const replicationByMember = await queryReplicationOfMembers(cluster, replicaSetMembersOf(cluster, member));
+      const replicationByMember = await queryReplicationStates(cluster, replicaSetMembersOf(cluster, member));
       found = findCurrentPrimary(replicationByMember);
       return found !== undefined || summarizeReplicationStates(replicationByMember);
     },
@@ -99,7 +99,7 @@ export async function waitForHealthyReplicaSet(cluster: MongoDbContext, member: 
   const members = replicaSetMembersOf(cluster, member);
   const waitOptions = { seconds: healthCheckTimeoutSeconds, steady: 2, every: 1000, log };
   await waitUntil(`${memberGroupNameOf(member)} to be a healthy replica set`, waitOptions, async () => {
-    const replicationByMember = await queryReplicationOfMembers(cluster, members);
+    const replicationByMember = await queryReplicationStates(cluster, members);
     const primary = [...replicationByMember.values()].find(({ state, config }) => state === "primary" && config);
     if (!primary) return `no primary: ${summarizeReplicationStates(replicationByMember)}`;
     const voters = primary

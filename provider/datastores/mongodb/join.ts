@@ -14,7 +14,7 @@ import {
   noProgressTimeoutSeconds,
   describeReplicationState,
 } from "./healthChecks";
-import { detectExistingDataScript } from "./observe";
+import { scriptToDetectExistingData } from "./observe";
 import type { ActionHandler } from "./prepare";
 import {
   isPrimaryOrSecondary,
@@ -24,7 +24,7 @@ import {
   queryReplicationInfo,
 } from "./replication";
 import { memberGroupNameOf, roleOf } from "./roles";
-import { runReadCommands, runCommandUnchecked, requireCommandSuccess, type CommandReply } from "./mongosh";
+import { runReadCommands, runCommandAllowingFailure, requireCommandSuccess, type CommandReply } from "./mongosh";
 import { startServer } from "./start";
 import { systemdUnitOf } from "./vendor";
 import { setVotingStatus, votingStatusOf } from "./votes";
@@ -43,7 +43,7 @@ export const initiateReplicaSet: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   const config = { _id: memberGroupNameOf(member.name), members: [{ _id: 0, host: hostAndPortOf(member) }] };
   const command = { replSetInitiate: { ...config, ...(roleOf(member.name) === "config" && { configsvr: true }) } };
-  const reply = await runCommandUnchecked(guest, command);
+  const reply = await runCommandAllowingFailure(guest, command);
   if (reply.codeName !== "AlreadyInitialized") requireCommandSuccess(guest, command, reply);
   await waitUntil(
     `${guest.name} to accept writes`,
@@ -65,7 +65,12 @@ async function refuseIfOtherMemberHasData(cluster: MongoDbContext, first: Member
   const others = replicaSetMembersOf(cluster, first.name).filter((name) => name !== first.name);
   for (const other of [...cluster.spec.members, ...cluster.leaving].filter(({ name }) => others.includes(name))) {
     const guest = await cluster.guest(other.name);
-    const [{ hasHadData }, data] = await observeDataVolume(guest, cluster.spec.owner, other, detectExistingDataScript);
+    const [{ hasHadData }, data] = await observeDataVolume(
+      guest,
+      cluster.spec.owner,
+      other,
+      scriptToDetectExistingData,
+    );
     const isDown = isUnitConfirmedStopped(await readUnitState(guest, systemdUnitOf(other.name)));
     if (!hasHadData && (isDown ? data === "" : (await queryReplicationInfo(guest)).state === "new")) continue;
     throw new Refused(

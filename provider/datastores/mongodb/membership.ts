@@ -1,4 +1,4 @@
-import { namesFromStatuses, memberNamesWhere } from "../../member/status";
+import { memberNamesFromStatuses, memberNamesWhere } from "../../member/status";
 import { batchRollingUpdateSteps, sequentialSteps, parallelSteps, type Step } from "../../planning/step";
 import { memberGroupNameOf } from "./roles";
 import { membersInReplicaSetConfig, isRemovedShard, syncedVotersOf, type ReplicaSet } from "./sets";
@@ -25,7 +25,7 @@ export function planCleanupOfRejoiningMembers(membership: Membership): Step<"lea
   const retired = sets.filter((set) => isRemovedShard(set, sharding)).flatMap((set) => set.staying);
   const running = memberNamesWhere(staying, ({ is }, name) => retired.includes(name) && is === "up");
   const former = formerMembers(membership);
-  const stopping = namesFromStatuses(runningMembers(former));
+  const stopping = memberNamesFromStatuses(runningMembers(former));
   const left = memberNamesWhere([...staying, ...former], (status) => status.is === "down" && status.left);
   return [
     ...parallelSteps("leave", stopping).map((step) => ({ ...step, argument: "shard" })),
@@ -122,7 +122,7 @@ export const planShardAdditions = ({ sets, sharding }: Membership): Step<"add">[
  */
 export function planMemberRemovals(membership: Membership): Step<"drain" | "leave">[] {
   const { sets, sharding, leaving } = membership;
-  const stopped = namesFromStatuses(formerMembers(membership));
+  const stopped = memberNamesFromStatuses(formerMembers(membership));
   const running = memberNamesWhere(leaving, ({ is }, name) => is === "up" && !stopped.includes(name));
   const primaries = sets.flatMap(({ primary }) => primary?.[0] ?? []);
   const leavingShards = sets.filter(({ staying }) => staying.length === 0);
@@ -134,7 +134,7 @@ export function planMemberRemovals(membership: Membership): Step<"drain" | "leav
       ...leavingIndividually.filter((name) => primaries.includes(name)),
     ]),
     ...leavingShards.flatMap(({ name, statuses }) => {
-      const on = namesFromStatuses(runningMembers(statuses));
+      const on = memberNamesFromStatuses(runningMembers(statuses));
       const needsDrain = sharding !== undefined && name in sharding.shards;
       return [
         ...parallelSteps("drain", needsDrain ? on : []).map((step) => ({

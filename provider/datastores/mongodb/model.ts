@@ -4,7 +4,7 @@ import {
   readyHostStatus,
   type StatusPredictionModel,
 } from "../../member/model";
-import { namesFromStatuses } from "../../member/status";
+import { memberNamesFromStatuses } from "../../member/status";
 import { memberGroupNameOf, memberHasDataVolume, roleOf } from "./roles";
 import { groupIntoReplicaSets, type ReplicaSet } from "./sets";
 import {
@@ -75,10 +75,10 @@ function expectedReplicaSetView({ primary, statuses }: ReplicaSet, name: string)
   const voters = [
     ...new Set([
       ...referenceView.voters,
-      ...namesFromStatuses(serving).filter((each) => !referenceView.others.includes(each)),
+      ...memberNamesFromStatuses(serving).filter((each) => !referenceView.others.includes(each)),
     ]),
   ];
-  const away = voters.filter((each) => !namesFromStatuses(serving).includes(each));
+  const away = voters.filter((each) => !memberNamesFromStatuses(serving).includes(each));
   const isPrimary = name === leader && away.length < voters.length / 2;
   const { set, others, sharding } = referenceView;
   return {

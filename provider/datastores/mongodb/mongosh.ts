@@ -2,7 +2,7 @@ import { CommandFailed, isConnectionLost } from "../../errors";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { memberHasDataVolume } from "./roles";
-import { renderCommandLoopScript, type Login } from "./mongoshScripts";
+import { renderRequestLoopScript, type Login } from "./mongoshScripts";
 
 /** A MongoDB database command in Extended JSON. `$db` is the database to run it on, and defaults to `admin`. */
 export type Command = Record<string, unknown> & { $db?: string };
@@ -40,10 +40,10 @@ const raisePriority = "renice --priority -10 $$ >/dev/null 2>&1 || true;";
 
 /** The name of the user that the provider creates for itself on the config servers. */
 export const providerUserName = "datastores";
-export const providerUserLogin: Login = { user: providerUserName, source: "admin" };
+export const providerCredentials: Login = { user: providerUserName, source: "admin" };
 
 /** Returns the credentials of the `admin` user, which is the account for human administrators. */
-export const administratorLogin = (password: string): Login => ({ user: "admin", password, source: "admin" });
+export const administratorCredentials = (password: string): Login => ({ user: "admin", password, source: "admin" });
 
 /**
  * Returns the credentials with which the provider logs in to a member.
@@ -52,7 +52,7 @@ export const administratorLogin = (password: string): Login => ({ user: "admin",
  * - On mongos: the `datastores` user that the provider creates, because routers do not accept `__system`.
  */
 const providerLoginFor = (member: string): Login =>
-  memberHasDataVolume(member) ? { user: "__system", source: "local" } : providerUserLogin;
+  memberHasDataVolume(member) ? { user: "__system", source: "local" } : providerCredentials;
 
 /** A request to the mongosh process on a member: the credentials and the commands to run. Sent as one JSON line. */
 export interface MongoshRequest {
@@ -70,7 +70,7 @@ export interface MongoshRequest {
  * a member share one mongosh process.
  */
 async function runMongosh(guest: Guest, mode: "probe" | "run", request: MongoshRequest): Promise<string> {
-  const shell = sh`mongosh --quiet --norc --nodb --eval ${renderCommandLoopScript(guest.name)}`;
+  const shell = sh`mongosh --quiet --norc --nodb --eval ${renderRequestLoopScript(guest.name)}`;
   const line = `${JSON.stringify({ ...request, milliseconds: timeoutSeconds[mode] * 1000 })}\n`;
   if (mode === "run")
     return guest.run(
@@ -105,7 +105,7 @@ export async function runReadCommands<Replies extends CommandReply[]>(
 }
 
 /** Runs a MongoDB command that changes something. Returns the reply, even if the server rejects the command. */
-export async function runCommandUnchecked<Answer extends CommandReply>(
+export async function runCommandAllowingFailure<Answer extends CommandReply>(
   guest: Guest,
   command: Command,
 ): Promise<Answer> {
@@ -114,7 +114,7 @@ export async function runCommandUnchecked<Answer extends CommandReply>(
 
 /** Runs a MongoDB command that changes something. Throws if the command fails. */
 export async function runCommand(guest: Guest, command: Command): Promise<void> {
-  requireCommandSuccess(guest, command, await runCommandUnchecked(guest, command));
+  requireCommandSuccess(guest, command, await runCommandAllowingFailure(guest, command));
 }
 
 /**

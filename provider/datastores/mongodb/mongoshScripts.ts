@@ -70,7 +70,7 @@ for (let line = nextLine(); line; line = nextLine()) {
  *
  * The script is wrapped in `Function(...)` so that mongosh does not transpile it, which would take a second.
  */
-export function renderCommandLoopScript(member: string): string {
+export function renderRequestLoopScript(member: string): string {
   const body = `return (async () => { ${connectFunctionSource(member)}\n${requestLoopSource} })()`;
   return `Function(${JSON.stringify(body)})()`;
 }

@@ -9,9 +9,9 @@ import {
   parseCertificateStatus,
   observeMemberVolume,
   parsePackageStatus,
-  printCertificatesScript,
+  printCertificateStatusScript,
   printInstallStatusScript,
-  printUnheldPackageScript,
+  printPackageNotOnHoldScript,
   type ObservedVolume,
   type UnusableVolumeStatus,
 } from "../../member/observe";
@@ -23,13 +23,13 @@ import {
   dataDirectoryName,
   dataDirectoryPath,
   configDirectory,
-  renderSettingsHashComment,
-  keepRouterStoppedFile,
+  renderConfigFileHeader,
+  routerStopMarkerFile,
   keyFile,
   memberNameOfHost,
   serverConfigFile,
   renderServerConfigFile,
-  runningConfigCopyFile,
+  startupConfigSnapshotFile,
   type MongoDbContext,
 } from "./configuration";
 import {
@@ -48,7 +48,7 @@ import type { HostStatus, Status, ServerReportedState } from "./status";
 import { softwareForMember, systemdUnitOf } from "./vendor";
 
 /** A shell snippet that prints "data" if the data directory below `$root` is not empty. */
-export const detectExistingDataScript = `[ -z "$(ls -A "$root/${dataDirectoryName}" 2>/dev/null)" ] || echo data`;
+export const scriptToDetectExistingData = `[ -z "$(ls -A "$root/${dataDirectoryName}" 2>/dev/null)" ] || echo data`;
 
 /** How long a status query waits for a server to finish starting and to find its primary. */
 const settleSeconds = 45;
@@ -77,10 +77,10 @@ async function observeVolume(
 ): Promise<ObservedVolume | UnusableVolumeStatus> {
   if (memberHasDataVolume(member.name))
     return observeMemberVolume(guest, cluster, member, {
-      below: detectExistingDataScript,
+      below: scriptToDetectExistingData,
       ...(!isUnitDown(unit) && { server: `MongoDB is ${unit}` }),
     });
-  const isHeld = (await guest.probe(sh`[ ! -e ${keepRouterStoppedFile} ] || echo held`)) !== "";
+  const isHeld = (await guest.probe(sh`[ ! -e ${routerStopMarkerFile} ] || echo held`)) !== "";
   return { marks: { mounted: false, hasHadData: false, left: false, ...(isHeld && { held: true }) }, answer: "" };
 }
 
@@ -196,12 +196,12 @@ async function observeInstallation(guest: Guest, cluster: MongoDbContext, member
     await guest.probe(
       [
         printInstallStatusScript(server.name),
-        printUnheldPackageScript(families),
+        printPackageNotOnHoldScript(families),
         printLastUpgradeHashScript,
         `echo "options=$(base64 -w 0 ${serverConfigFile} 2>/dev/null)"`,
-        `echo "running=$(head -n 1 ${runningConfigCopyFile} 2>/dev/null)"`,
+        `echo "running=$(head -n 1 ${startupConfigSnapshotFile} 2>/dev/null)"`,
         `[ -s ${keyFile} ] || echo keyless=yes`,
-        printCertificatesScript(configDirectory, serverConfigFile, "Certificates of the authority"),
+        printCertificateStatusScript(configDirectory, serverConfigFile, "Certificates of the authority"),
       ].join("\n"),
     ),
   );
@@ -210,7 +210,7 @@ async function observeInstallation(guest: Guest, cluster: MongoDbContext, member
     ...parsePackageStatus(answers, missing, cluster),
     configured: !answers.keyless && options === renderServerConfigFile(spec, member, authority),
     current:
-      answers.running === renderSettingsHashComment(spec.options, member.name) &&
+      answers.running === renderConfigFileHeader(spec.options, member.name) &&
       isPackageUpgradeApplied(answers, cluster),
     ...parseCertificateStatus(answers, cluster),
   };

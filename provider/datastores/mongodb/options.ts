@@ -1,7 +1,7 @@
 import { z } from "zod";
 import {
   majorVersionSchema,
-  mustBeError,
+  mustBeMessage,
   packageSourceSchema,
   restartTriggerSchema,
   upgradeTriggerSchema,
@@ -45,21 +45,21 @@ const settings = z
       .refine((key) => whySettingIsReserved(key) === undefined, {
         error: ({ input }) => `cannot be set, because ${whySettingIsReserved(String(input))}. Remove it`,
       }),
-    z.union([z.string(), z.number(), z.boolean()], mustBeError("a string, a number or a boolean")),
-    mustBeError("an object whose keys are setting names"),
+    z.union([z.string(), z.number(), z.boolean()], mustBeMessage("a string, a number or a boolean")),
+    mustBeMessage("an object whose keys are setting names"),
   )
   .default({});
 
 export const optionsSchema = z.strictObject({
   restartTrigger: restartTriggerSchema,
   upgradeTrigger: upgradeTriggerSchema,
-  vendor: z.enum(["mongodb", "percona"], mustBeError('"mongodb" or "percona"')).default("mongodb"),
+  vendor: z.enum(["mongodb", "percona"], mustBeMessage('"mongodb" or "percona"')).default("mongodb"),
   version: majorVersionSchema("8.0"),
   packages: packageSourceSchema,
   configuration: z
     .strictObject(
       { config: settings, shard: settings, router: settings },
-      mustBeError("an object with the keys config, shard and router"),
+      mustBeMessage("an object with the keys config, shard and router"),
     )
     .default({ config: {}, shard: {}, router: {} }),
 });

@@ -3,7 +3,7 @@ import { memberNamesWhere, type Statuses as StatusesOf } from "../../member/stat
 import { groupMembersForPlanning, type Membership } from "../../member/membership";
 import {
   buildPlaceholderSteps,
-  restartUnresponsiveSteps,
+  stepsToRestartUnresponsive,
   parallelSteps,
   stepNoteForPendingChange,
   type Step,
@@ -25,7 +25,7 @@ import { checkSafetyRules, checkRunningClusterCanChange } from "./rules";
 import { membersInReplicaSetConfig, groupIntoReplicaSets, shardingStateOf, type ReplicaSet } from "./sets";
 import {
   describeMemberStatuses,
-  isStartingOrStartable,
+  isStartingOrCanStart,
   isServingClients,
   runningMembers,
   type HostStatus,
@@ -122,14 +122,14 @@ export function planClusterChanges(desired: DesiredClusterState, observed: Recor
     mayRun: ({ is }) => is !== "down",
     evidence: describeMemberStatuses,
   });
-  const returning = [...memberNamesWhere(counted, isStartingOrStartable), ...stoppedDrainingMembers(context)];
+  const returning = [...memberNamesWhere(counted, isStartingOrCanStart), ...stoppedDrainingMembers(context)];
   const silent = memberNamesWhere(staying, ({ is }) => is === "silent");
   // Only running members report a replica set's configuration and primary, so the rest is planned after they start.
   if (returning.length > 0 || silent.length > 0)
     return [
       ...preparation,
       ...startInOrder([...returning, ...startableRouters(context)]),
-      ...restartUnresponsiveSteps(silent),
+      ...stepsToRestartUnresponsive(silent),
       ...placeholderSteps(context),
     ];
   const chosen = memberToRecoverFrom(desired.recovery, context.sets);
@@ -187,9 +187,7 @@ function withReplicaSets(context: BasePlanContext<Status>): PlanContext {
     sets,
     sharding: shardingStateOf(sets),
     guests: counted.flatMap(([name, status]): StatusesOf<HostStatus> =>
-      "installed" in status && (desired.members.includes(name) || isStartingOrStartable(status))
-        ? [[name, status]]
-        : [],
+      "installed" in status && (desired.members.includes(name) || isStartingOrCanStart(status)) ? [[name, status]] : [],
     ),
   };
 }
@@ -238,7 +236,7 @@ const downRouters = ({ staying }: PlanContext): string[] =>
 const startableRouters = (context: PlanContext): string[] =>
   context.staying.every(
     ([name, status]) =>
-      roleOf(name) !== "config" || isServingClients(status) || (isStartingOrStartable(status) && hadData(status)),
+      roleOf(name) !== "config" || isServingClients(status) || (isStartingOrCanStart(status) && hadData(status)),
   )
     ? downRouters(context)
     : [];
@@ -283,7 +281,7 @@ function placeholderSteps(context: PlanContext): Step<Action>[] {
     resize: anyStaying(({ is }, name) => is !== "down" && name in pending.resize),
     rebuild: anyStaying(({ is }, name) => is !== "down" && name in pending.rebuild),
     leave: leaving.some(
-      ([name, status]) => status.is !== "down" || isStartingOrStartable(status) || mayBeNeeded(name, status),
+      ([name, status]) => status.is !== "down" || isStartingOrCanStart(status) || mayBeNeeded(name, status),
     ),
     commit:
       Object.keys(upgrades).length > 0 ||

@@ -1,6 +1,6 @@
 import { Refused } from "../../errors";
 import {
-  certificatesLoadedCondition,
+  certificatesLoadedShellCondition,
   markCertificatesLoaded,
   waitUntilCertificateIsServed,
   writeCertificates,
@@ -82,7 +82,8 @@ chown ${owner} ${certificateKeyFile}.new; mv ${certificateKeyFile}.new ${certifi
   await refuseInvalidOptions(guest, text);
   await guest.write(serverConfigFile, text, { mode: "600", owner });
   const needsCertificateReload =
-    isNewCertificate || (await guest.probe(`${certificatesLoadedCondition(configDirectory)} || echo unread`)) !== "";
+    isNewCertificate ||
+    (await guest.probe(`${certificatesLoadedShellCondition(configDirectory)} || echo unread`)) !== "";
   if (needsCertificateReload && (await readUnitState(guest, unit)) === "active") {
     await runCommand(guest, { rotateCertificates: 1 });
     await waitUntilCertificateIsServed(guest, authority, [`-connect ${hostAndPortOf(member)}`], {

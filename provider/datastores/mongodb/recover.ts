@@ -1,6 +1,6 @@
 import { Refused } from "../../errors";
 import { hostAndPortOf, memberNameOfHost } from "./configuration";
-import { waitForPrimary, summarizeReplicationStates, queryReplicationOfMembers } from "./healthChecks";
+import { waitForPrimary, summarizeReplicationStates, queryReplicationStates } from "./healthChecks";
 import type { ActionHandler } from "./prepare";
 import { isPrimaryOrSecondary, lastAppliedOptime, replicaSetMembersOf } from "./replication";
 import { compareOptimes } from "./sets";
@@ -13,7 +13,7 @@ import { runCommand } from "./mongosh";
  * regains its vote when it rejoins.
  */
 export const forceReplicaSetRecovery: ActionHandler = async (cluster, member) => {
-  const replicationByMember = await queryReplicationOfMembers(cluster, replicaSetMembersOf(cluster, member.name));
+  const replicationByMember = await queryReplicationStates(cluster, replicaSetMembersOf(cluster, member.name));
   const self = replicationByMember.get(member.name)!;
   const voters = (self.config?.members ?? [])
     .filter(({ votes }) => votes > 0)

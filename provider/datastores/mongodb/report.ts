@@ -2,7 +2,7 @@ import type { Guest } from "../../guest/guest";
 import { parseUpstreamVersion, readInstalledVersion } from "../../guest/packages";
 import { sh } from "../../guest/shell";
 import { isUnitDown } from "../../guest/unit";
-import { statusRowIfKeptStopped } from "../../member/report";
+import { statusRowIfStoppedOnPurpose } from "../../member/report";
 import type { Member } from "../../planning/spec";
 import type { MemberStatusRow } from "../datastore";
 import { memberNameOfHost, type MongoDbContext } from "./configuration";
@@ -10,7 +10,7 @@ import { queryServerState } from "./observe";
 import { isPrimaryOrSecondary, selfReportedLagSeconds, reportedPrimaryHost, type ReplicationInfo } from "./replication";
 import { memberGroupNameOf, memberHasDataVolume } from "./roles";
 import { renderLoginScript } from "./mongoshScripts";
-import { administratorLogin, mongoshShellPrefix } from "./mongosh";
+import { administratorCredentials, mongoshShellPrefix } from "./mongosh";
 import { softwareForMember } from "./vendor";
 
 /** Returns a member's row for the `status` command, based on what the member itself reports. */
@@ -20,7 +20,7 @@ export async function reportMemberStatus(cluster: MongoDbContext, { name }: Memb
   const version = parseUpstreamVersion(
     await readInstalledVersion(guest, softwareForMember(cluster.spec.options, name).server.name),
   );
-  const held = await statusRowIfKeptStopped(guest, { unit, server: "MongoDB", wanted: cluster.spec.state });
+  const held = await statusRowIfStoppedOnPurpose(guest, { unit, server: "MongoDB", wanted: cluster.spec.state });
   if (held) return { ...held, version };
   if (isUnitDown(unit) && !memberHasDataVolume(name) && cluster.spec.state === "stopped")
     return { role: "stopped", state: "held", version };
@@ -59,5 +59,8 @@ function describeProblem(cluster: MongoDbContext, name: string, replication: Rep
 /** Evaluates an expression in mongosh on a member, logged in as the administrator, and returns the output. */
 export function evalInMongosh({ passwords }: MongoDbContext, guest: Guest, args: string[]): Promise<string> {
   const shell = sh`mongosh --quiet --norc --nodb --eval 'load("/dev/stdin")' --eval ${args.join(" ")}`;
-  return guest.run(`${mongoshShellPrefix} ${shell}`, renderLoginScript(guest.name, administratorLogin(passwords[0])));
+  return guest.run(
+    `${mongoshShellPrefix} ${shell}`,
+    renderLoginScript(guest.name, administratorCredentials(passwords[0])),
+  );
 }

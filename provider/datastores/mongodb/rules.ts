@@ -6,9 +6,9 @@ import {
   checkNoUnrecognizedVolume,
   checkOtherMembersAreServing,
 } from "../../member/rules";
-import { namesFromStatuses, memberNamesWhere, summarizeMembers } from "../../member/status";
+import { memberNamesFromStatuses, memberNamesWhere, summarizeMembers } from "../../member/status";
 import type { Membership as BaseMembership } from "../../member/membership";
-import { hasLostMajority, tallyVotersIfNoPrimary, adviceForLostMajority } from "./decision";
+import { hasLostMajority, votersOfSetWithoutPrimary, adviceForLostMajority } from "./decision";
 import { membersInReplicaSetConfig, isRemovedShard, syncedVotersOf, type ReplicaSet } from "./sets";
 import {
   describeMemberStatuses,
@@ -74,7 +74,7 @@ export function checkRunningClusterCanChange(cluster: RunningCluster): Refused |
  * different replica set IDs.
  */
 function checkSingleReplicaSet(set: ReplicaSet, { counted, forgotten }: RunningCluster): Refused | undefined {
-  const known = [...namesFromStatuses(counted), ...forgotten];
+  const known = [...memberNamesFromStatuses(counted), ...forgotten];
   const unmanagedHosts = membersInReplicaSetConfig(set).filter((name) => !known.includes(name));
   const ids = new Set(runningMembers(set.statuses).flatMap(([, view]) => view.set ?? []));
   if (ids.size > 1)
@@ -97,7 +97,7 @@ function checkSingleReplicaSet(set: ReplicaSet, { counted, forgotten }: RunningC
  */
 function checkHasPrimary(set: ReplicaSet): Refused | undefined {
   const { name, statuses } = set;
-  const votes = tallyVotersIfNoPrimary(set);
+  const votes = votersOfSetWithoutPrimary(set);
   if (!votes) return undefined;
   if (!hasLostMajority(set))
     return new Refused(
@@ -132,7 +132,7 @@ function checkNeverHadData(
     isShard
       ? `the cluster has shard ${name}; ${describeMemberStatuses(statuses)}`
       : `these shards have data: ${others.map((set) => set.name).join(", ")}; ${describeMemberStatuses(statuses)}`,
-    `attach the volumes that hold the data of ${namesFromStatuses(statuses).join(", ")}. If those volumes are lost, restore a backup into a new cluster`,
+    `attach the volumes that hold the data of ${memberNamesFromStatuses(statuses).join(", ")}. If those volumes are lost, restore a backup into a new cluster`,
   );
 }
 

@@ -1,4 +1,4 @@
-import { namesFromStatuses, memberNamesWhere } from "../../member/status";
+import { memberNamesFromStatuses, memberNamesWhere } from "../../member/status";
 import { memberGroupNameOf, memberHasDataVolume, roleOf } from "./roles";
 import { isServingClients, runningMembers, type ShardingState, type Statuses, type RunningStatus } from "./status";
 
@@ -19,7 +19,7 @@ export interface ReplicaSet {
 export function groupIntoReplicaSets(desiredMembers: string[], statuses: Statuses): ReplicaSet[] {
   const members = statuses.filter(([name]) => memberHasDataVolume(name));
   const isShard = (name: string) => roleOf(`${name}-1`) === "shard";
-  const names = [...new Set(namesFromStatuses(members).map(memberGroupNameOf))].sort(
+  const names = [...new Set(memberNamesFromStatuses(members).map(memberGroupNameOf))].sort(
     (a, b) => Number(isShard(a)) - Number(isShard(b)) || a.localeCompare(b, "en", { numeric: true }),
   );
   return names.map((name) => {
@@ -28,7 +28,7 @@ export function groupIntoReplicaSets(desiredMembers: string[], statuses: Statuse
       name,
       isShard: isShard(name),
       statuses: setMembers,
-      staying: namesFromStatuses(setMembers).filter((member) => desiredMembers.includes(member)),
+      staying: memberNamesFromStatuses(setMembers).filter((member) => desiredMembers.includes(member)),
       primary: memberWithNewestData(runningMembers(setMembers).filter(([, { state }]) => state === "primary")),
     };
   });

@@ -1,13 +1,13 @@
 import { waitUntil } from "../../waiting";
 import type { Guest } from "../../guest/guest";
-import { oncePerStepHandler } from "../../member/runContext";
+import { handlerThatRunsOncePerStep } from "../../member/runContext";
 import { seedListOf } from "./configuration";
 import { waitForHealthyReplicaSet, findRunningRouter, noProgressTimeoutSeconds } from "./healthChecks";
 import { markVolumeAsHoldingData } from "./join";
 import type { ActionHandler } from "./prepare";
 import {
   runReadCommands,
-  runCommandUnchecked,
+  runCommandAllowingFailure,
   buildFindCommand,
   majorityWriteConcern,
   requireCommandSuccess,
@@ -16,7 +16,7 @@ import {
   type CursorReply,
   type CommandReply,
 } from "./mongosh";
-import { balancerPausedRecord, parseShards, type ShardEntry } from "./catalog";
+import { balancerPauseMarker, parseShards, type ShardEntry } from "./catalog";
 import type { ShardingState } from "./status";
 
 /** Returns the cluster's shards, as a router reports them. */
@@ -30,18 +30,20 @@ export async function listShards(router: Guest): Promise<ShardingState["shards"]
 }
 
 /** Adds a shard to the cluster, or cancels its removal. */
-export const addShard: ActionHandler = oncePerStepHandler(async (cluster, members, { argument: shard = "" }) => {
-  await waitForHealthyReplicaSet(cluster, members[0]!.name);
-  const router = await findRunningRouter(cluster);
-  await setMajorityDefaults(router);
-  const state = (await listShards(router))[shard];
-  // Before 8.3, MongoDB has no command that cancels a shard removal.
-  const cancelDraining = { q: { _id: shard }, u: { $unset: { draining: "" } } };
-  if (state === "drains")
-    await runCommand(router, { update: "shards", $db: "config", updates: [cancelDraining], ...majorityWriteConcern });
-  if (state === undefined) await runCommand(router, { addShard: seedListOf(members), name: shard });
-  for (const member of members) await markVolumeAsHoldingData(cluster, member);
-});
+export const addShard: ActionHandler = handlerThatRunsOncePerStep(
+  async (cluster, members, { argument: shard = "" }) => {
+    await waitForHealthyReplicaSet(cluster, members[0]!.name);
+    const router = await findRunningRouter(cluster);
+    await setMajorityDefaults(router);
+    const state = (await listShards(router))[shard];
+    // Before 8.3, MongoDB has no command that cancels a shard removal.
+    const cancelDraining = { q: { _id: shard }, u: { $unset: { draining: "" } } };
+    if (state === "drains")
+      await runCommand(router, { update: "shards", $db: "config", updates: [cancelDraining], ...majorityWriteConcern });
+    if (state === undefined) await runCommand(router, { addShard: seedListOf(members), name: shard });
+    for (const member of members) await markVolumeAsHoldingData(cluster, member);
+  },
+);
 
 /** Sets the default read and write concerns to majority, unless a user has already set a default write concern. */
 async function setMajorityDefaults(router: Guest): Promise<void> {
@@ -60,7 +62,7 @@ const inProgressCodes = ["MaxTimeMSExpired", "ConflictingOperationInProgress", "
  * Otherwise returns a progress message, and the caller should send the command again.
  */
 export async function pollLongRunningCommand(router: Guest, command: Command): Promise<true | string> {
-  const reply = await runCommandUnchecked(router, { ...command, maxTimeMS: 60_000 });
+  const reply = await runCommandAllowingFailure(router, { ...command, maxTimeMS: 60_000 });
   if (inProgressCodes.includes(reply.codeName ?? "")) return `${Object.entries(command)[0]!.join(" ")} is in progress`;
   requireCommandSuccess(router, command, reply);
   return true;
@@ -77,8 +79,8 @@ const runToCompletion = (router: Guest, goal: string, command: Command): Promise
  */
 export const pauseBalancer: ActionHandler = async (cluster, { name }) => {
   const router = await cluster.guest(name);
-  const updates = [{ q: balancerPausedRecord.document, u: balancerPausedRecord.document, upsert: true }];
-  await runCommand(router, { update: balancerPausedRecord.collection, updates, ...majorityWriteConcern });
+  const updates = [{ q: balancerPauseMarker.document, u: balancerPauseMarker.document, upsert: true }];
+  await runCommand(router, { update: balancerPauseMarker.collection, updates, ...majorityWriteConcern });
   await runToCompletion(router, "the balancer to finish its migrations", { balancerStop: 1 });
 };
 
@@ -86,8 +88,8 @@ export const resumeBalancer: ActionHandler = async (cluster, { name }) => {
   const router = await cluster.guest(name);
   await runCommand(router, { balancerStart: 1 });
   await runCommand(router, {
-    delete: balancerPausedRecord.collection,
-    deletes: [{ q: balancerPausedRecord.document, limit: 1 }],
+    delete: balancerPauseMarker.collection,
+    deletes: [{ q: balancerPauseMarker.document, limit: 1 }],
     ...majorityWriteConcern,
   });
 };

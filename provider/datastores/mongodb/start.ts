@@ -6,15 +6,15 @@ import { sh, enableUnitScript } from "../../guest/shell";
 import { measureVolumeIo } from "../../guest/traffic";
 import { readUnitState } from "../../guest/unit";
 import { markMemberStopped, observeDataVolume, writeVolumeMarker } from "../../guest/volume";
-import { oncePerStepHandler } from "../../member/runContext";
+import { handlerThatRunsOncePerStep } from "../../member/runContext";
 import { refuseIfVersionDiffersFromCluster } from "../../member/versions";
 import type { Member } from "../../planning/spec";
-import { dataDirectoryPath, keepRouterStoppedFile, type MongoDbContext } from "./configuration";
+import { dataDirectoryPath, routerStopMarkerFile, type MongoDbContext } from "./configuration";
 import {
   healthCheckTimeoutSeconds,
   throwIfServerExited,
   noProgressTimeoutSeconds,
-  queryReplicationOfMembers,
+  queryReplicationStates,
   describeReplicationState,
 } from "./healthChecks";
 import type { ActionHandler } from "./prepare";
@@ -41,7 +41,7 @@ export async function startServer(cluster: MongoDbContext, member: Member): Prom
     [
       memberHasDataVolume(member.name)
         ? `${allowUnverifiedStartScript}\n${createDataDirectory}`
-        : sh`rm -f ${keepRouterStoppedFile}`,
+        : sh`rm -f ${routerStopMarkerFile}`,
       enableUnitScript(unit),
       sh`systemctl reset-failed ${unit} 2>/dev/null || true`,
       sh`systemctl start --no-block ${unit}`,
@@ -94,7 +94,7 @@ export const stopServer = (guest: Guest): Promise<string> => guest.run(sh`system
  * Stops MongoDB on the step's members and keeps it stopped. Before the stop, each member gets a marker on disk that
  * prevents MongoDB from starting after a reboot.
  */
-export const stopMembersAndKeepStopped: ActionHandler = oncePerStepHandler(async (cluster, members) => {
+export const stopMembersAndKeepStopped: ActionHandler = handlerThatRunsOncePerStep(async (cluster, members) => {
   const sets = new Set(
     members.filter(({ name }) => memberHasDataVolume(name)).map(({ name }) => memberGroupNameOf(name)),
   );
@@ -105,7 +105,7 @@ export const stopMembersAndKeepStopped: ActionHandler = oncePerStepHandler(async
       const guest = await cluster.guest(member.name);
       await (memberHasDataVolume(member.name)
         ? markMemberStopped(guest, cluster.spec.owner, member)
-        : guest.write(keepRouterStoppedFile, ""));
+        : guest.write(routerStopMarkerFile, ""));
       await stopServer(guest);
     }),
   );
@@ -116,9 +116,7 @@ export const stopMembersAndKeepStopped: ActionHandler = oncePerStepHandler(async
  * because any secondary may become primary after the next start.
  */
 async function waitForSecondaries(cluster: MongoDbContext, set: string[]): Promise<void> {
-  const primary = [...(await queryReplicationOfMembers(cluster, set)).values()].find(
-    ({ state }) => state === "primary",
-  );
+  const primary = [...(await queryReplicationStates(cluster, set)).values()].find(({ state }) => state === "primary");
   if (!primary) return;
   const [, second, write] = lastAppliedOptime(primary)!;
   const { log } = await cluster.guest(set[0]!);
@@ -126,7 +124,7 @@ async function waitForSecondaries(cluster: MongoDbContext, set: string[]): Promi
     `${set.join(", ")} to have the same writes`,
     { seconds: healthCheckTimeoutSeconds, log },
     async () => {
-      const behind = [...(await queryReplicationOfMembers(cluster, set))].filter(([, replication]) => {
+      const behind = [...(await queryReplicationStates(cluster, set))].filter(([, replication]) => {
         const [, memberSecond = 0, memberWrite = 0] = lastAppliedOptime(replication) ?? [];
         return replication.state === "secondary" && (memberSecond - second || memberWrite - write) < 0;
       });

@@ -1,6 +1,6 @@
 import {
-  describeVolumeMarker,
-  describeNeitherUpNorDown,
+  removedOrStoppedSuffix,
+  describeIndeterminateStatus,
   summarizeMembers,
   type CommonHostStatus as PreparedMember,
   type DatastoreStatus,
@@ -76,7 +76,7 @@ export const isServingClients = (status: Status): boolean =>
  * Returns whether a member is starting, or is stopped but has data and can simply be started. Returns false for a
  * member that was removed from the cluster.
  */
-export const isStartingOrStartable = (status: Status): boolean =>
+export const isStartingOrCanStart = (status: Status): boolean =>
   (status.is === "starting" || (status.is === "down" && status.data)) && !status.left;
 
 /** Summarizes the members' statuses for a message. */
@@ -84,9 +84,9 @@ export const describeMemberStatuses = (statuses: Statuses): string => summarizeM
 
 function describeMember(status: Status): string {
   if (status.is === "up") return describeView(status);
-  if (status.is !== "down") return describeNeitherUpNorDown(status);
+  if (status.is !== "down") return describeIndeterminateStatus(status);
   const lost = status.hasHadData && !status.data ? " (data lost)" : "";
-  return `down ${status.data ? "with" : "without"} data${lost}${describeVolumeMarker(status)}`;
+  return `down ${status.data ? "with" : "without"} data${lost}${removedOrStoppedSuffix(status)}`;
 }
 
 const stateDescriptions: Record<ServerReportedState["state"], string> = {

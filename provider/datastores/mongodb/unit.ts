@@ -4,9 +4,9 @@ import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import {
   dataDirectoryName,
-  keepRouterStoppedFile,
+  routerStopMarkerFile,
   serverConfigFile,
-  runningConfigCopyFile,
+  startupConfigSnapshotFile,
   type MongoDbContext,
 } from "./configuration";
 import { portsByRole } from "./requirements";
@@ -43,7 +43,7 @@ ${extraSettings.join("\n")}
 WantedBy=multi-user.target
 `;
 
-const copyOptionsCommand = `/bin/sh -c "mkdir -p /run/datastores; cp ${serverConfigFile} ${runningConfigCopyFile}"`;
+const copyOptionsCommand = `/bin/sh -c "mkdir -p /run/datastores; cp ${serverConfigFile} ${startupConfigSnapshotFile}"`;
 
 /** Extra systemd settings for a router. A router stores no data, so systemd can safely restart it after a failure. */
 const routerUnitSettings = [
@@ -57,7 +57,7 @@ const routerUnitSettings = [
 const routerGuardScript = `#!/bin/sh
 refuse() { echo "not started: $1"; exit 1; }
 [ -e ${serverConfigFile} ] || refuse "not configured yet"
-[ ! -e ${keepRouterStoppedFile} ] || refuse "its cluster was stopped: the pulumi up that starts it again does"
+[ ! -e ${routerStopMarkerFile} ] || refuse "its cluster was stopped: the pulumi up that starts it again does"
 `;
 
 /**

@@ -1,5 +1,5 @@
 import type { AptSource } from "../../guest/aptSources";
-import type { ServerPackages } from "../../member/upgrade";
+import type { UpgradablePackages } from "../../member/upgrade";
 import type { Options } from "./options";
 import { memberHasDataVolume } from "./roles";
 
@@ -51,7 +51,7 @@ export const serverBinaryOf = (member: string): "mongod" | "mongos" =>
 export const systemdUnitOf = (member: string): string => `${serverBinaryOf(member)}.service`;
 
 /** The packages, systemd unit and system user that MongoDB needs on a member. */
-export interface MemberSoftware extends ServerPackages {
+export interface MemberSoftware extends UpgradablePackages {
   packages: string[];
   user: string;
 }

@@ -9,7 +9,7 @@ import {
   type ReplicaSetConfigMember,
 } from "./replication";
 import { memberGroupNameOf } from "./roles";
-import { runReadCommands, runCommandUnchecked, requireCommandSuccess, type CommandReply } from "./mongosh";
+import { runReadCommands, runCommandAllowingFailure, requireCommandSuccess, type CommandReply } from "./mongosh";
 
 /** A member's voting status in its replica set configuration. `none` means that it is not in the configuration. */
 export type VotingStatus = "none" | "without a vote" | "with a vote";
@@ -69,7 +69,7 @@ export async function setVotingStatus(
     const { guest, config } = await waitForPrimary(cluster, viaMember);
     if (votingStatusOf(config, member) !== desired) {
       const command = { replSetReconfig: withVotingStatus(config, member, desired), maxTimeMS: 60_000 };
-      const reply = await runCommandUnchecked(guest, command);
+      const reply = await runCommandAllowingFailure(guest, command);
       if (transientErrorCodes.includes(reply.codeName ?? "")) return reply.errmsg!;
       requireCommandSuccess(guest, command, reply);
     }
@@ -94,7 +94,7 @@ export async function stepDown(cluster: MongoDbContext, { name }: Member): Promi
       const { state, status, config } = await queryReplicationInfo(guest);
       if (state === undefined) return status.errmsg!;
       if (state !== "primary" || config?.members.filter(({ votes }) => votes > 0).length === 1) return true;
-      const { errmsg } = await runCommandUnchecked<CommandReply>(guest, {
+      const { errmsg } = await runCommandAllowingFailure<CommandReply>(guest, {
         replSetStepDown: 120,
         secondaryCatchUpPeriodSecs: 10,
       });

@@ -9,9 +9,9 @@ import {
   parseCertificateStatus,
   observeMemberVolume,
   parsePackageStatus,
-  printCertificatesScript,
+  printCertificateStatusScript,
   printInstallStatusScript,
-  printUnheldPackageScript,
+  printPackageNotOnHoldScript,
 } from "../../member/observe";
 import { isPackageUpgradeApplied, printLastUpgradeHashScript } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
@@ -24,7 +24,7 @@ import {
 } from "./cluster/client";
 import {
   dataDirectory,
-  persistenceFileName,
+  dataFileOrDirectory,
   dataPath,
   packageNamePrefixes,
   configDirectory,
@@ -57,7 +57,7 @@ import {
 } from "./cluster/nodes";
 import type { OpenSlot, HostStatus, Status, ServerStatus } from "./status";
 import { hasSlot, parseSlots, slotCount } from "./slots/slots";
-import { findUnownedSlotsWithKeys } from "./slots/strayKeys";
+import { findSlotsWithStrayKeys } from "./slots/strayKeys";
 
 /** The maximum seconds to wait for the members to reconnect and agree on their primaries, before reading a status. */
 const settleSeconds = 60;
@@ -142,7 +142,7 @@ async function observeServerStatus(
   // Keys in a slot that another node owns are left over from an interrupted migration. Such a slot is reported as
   // importing, so that the plan finishes the migration.
   const strays =
-    view.nodes.length < 2 ? [] : await findUnownedSlotsWithKeys(guest, cluster.authority, findSelfNode(view.nodes));
+    view.nodes.length < 2 ? [] : await findSlotsWithStrayKeys(guest, cluster.authority, findSelfNode(view.nodes));
   return toServerStatus(withStraySlots(view, strays), [...cluster.spec.members, ...cluster.leaving]);
 }
 
@@ -171,7 +171,7 @@ function withStraySlots(view: ServerView, strays: number[]): ServerView {
  * - the node's `id` and `role`, as stored in `nodes.conf`.
  */
 const printDataStateScript = ({ spec }: RedisContext): string => `data=$root/${dataDirectory}
-[ -z "$(ls -A "$data/${persistenceFileName(spec.options)}" 2>/dev/null)" ] || echo data=yes
+[ -z "$(ls -A "$data/${dataFileOrDirectory(spec.options)}" 2>/dev/null)" ] || echo data=yes
 ${detectFirstAofRewriteScript("$data")}
 sed -n 's/^\\([0-9a-f]*\\) .*\\bmyself,\\([a-z]*\\).*/id=\\1\\nrole=\\2/p' "$data/${nodesConfFile}" 2>/dev/null || true`;
 
@@ -302,11 +302,11 @@ async function observeSoftware(
   const output = await guest.probe(
     [
       printInstallStatusScript(vendorPackagesAndUser(spec.options).server),
-      printUnheldPackageScript(packageNamePrefixes),
+      printPackageNotOnHoldScript(packageNamePrefixes),
       printLastUpgradeHashScript,
       `echo "options=$(grep -v '^user default ' ${configFile} 2>/dev/null | sha256sum | cut -d ' ' -f 1)"`,
       `echo "client=$(grep '^user default ' ${configFile} 2>/dev/null | sha256sum | cut -d ' ' -f 1)"`,
-      printCertificatesScript(configDirectory, configFile, "authority"),
+      printCertificateStatusScript(configDirectory, configFile, "authority"),
       `echo ---; cat ${runningSettingsFile} 2>/dev/null || true`,
     ].join("\n"),
   );

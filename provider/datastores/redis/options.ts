@@ -1,7 +1,7 @@
 import { z } from "zod";
 import {
   majorVersionSchema,
-  mustBeError,
+  mustBeMessage,
   packageSourceSchema,
   restartTriggerSchema,
   upgradeTriggerSchema,
@@ -107,9 +107,9 @@ export const optInClientCommands = ["flushdb", "flushall", "restore"] as const;
 /** The persistence modes. They decide how many writes may be lost when all members of a shard lose power at once. */
 export const persistenceModes = ["every-second", "always", "snapshots"] as const;
 
-const sizeError = mustBeError('a size such as "512mb" or "2gb", as a string');
+const sizeError = mustBeMessage('a size such as "512mb" or "2gb", as a string');
 
-const commandsError = mustBeError("an object with `allow` and `refuse`, each a list of commands");
+const commandsError = mustBeMessage("an object with `allow` and `refuse`, each a list of commands");
 const clientCommands = z
   .strictObject(
     {
@@ -152,9 +152,11 @@ export const optionsSchema = z
     restartTrigger: restartTriggerSchema,
     upgradeTrigger: upgradeTriggerSchema,
     packages: packageSourceSchema,
-    vendor: z.enum(["redis", "valkey"], mustBeError('"redis" or "valkey"')),
+    vendor: z.enum(["redis", "valkey"], mustBeMessage('"redis" or "valkey"')),
     version: majorVersionSchema("7.0"),
-    persistence: z.enum(persistenceModes, mustBeError(`one of ${persistenceModes.join(", ")}`)).default("every-second"),
+    persistence: z
+      .enum(persistenceModes, mustBeMessage(`one of ${persistenceModes.join(", ")}`))
+      .default("every-second"),
     maxMemory: z
       .string(sizeError)
       .regex(/^[1-9]\d*([kmg]b?)?$/i, sizeError)
@@ -178,9 +180,9 @@ export const optionsSchema = z
             z.number(),
             z.boolean(),
           ],
-          mustBeError("a string, a number or a boolean"),
+          mustBeMessage("a string, a number or a boolean"),
         ),
-        mustBeError("an object whose keys are setting names"),
+        mustBeMessage("an object whose keys are setting names"),
       )
       .default({}),
   })

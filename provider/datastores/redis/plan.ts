@@ -6,7 +6,7 @@ import {
   buildPlaceholderSteps,
   maxUnavailableForQuorum,
   sequentialSteps,
-  restartUnresponsiveSteps,
+  stepsToRestartUnresponsive,
   parallelSteps,
   stepNoteForPendingChange,
   type Step,
@@ -18,7 +18,7 @@ import { memberStatusModel } from "./model";
 import { planShardRestarts } from "./restarts";
 import { unmanagedNodeIds, checkMoveTargetsHaveMemory, checkMoveTargetVersions, checkSafetyRules } from "./rules";
 import {
-  isMoveVersionCompatible,
+  canTargetReadSourceKeys,
   slotOwnersAfterMoves,
   findUnfinishedSlotMoves,
   desiredShards,
@@ -193,7 +193,7 @@ function planReturnToService(context: PlanContext, returning: string[]): Step<Ac
   const unconfigured = memberNamesWhere(context.staying, (status) => status.is === "silent" && !status.configured);
   return [
     ...startReturning(returning, context.observed),
-    ...restartUnresponsiveSteps(unconfigured),
+    ...stepsToRestartUnresponsive(unconfigured),
     stepAfterReturn(context),
     ...announcePendingChanges(context),
   ];
@@ -249,7 +249,7 @@ function announcePendingChanges({ staying, gone, pending, owned }: PlanContext):
 const finishMoves = ({ begun, counted }: PlanContext): Step<"move">[] =>
   begun
     ? findUnfinishedSlotMoves(counted)
-        .filter((each) => isMoveVersionCompatible(each, counted))
+        .filter((each) => canTargetReadSourceKeys(each, counted))
         .map(moveStep)
     : [];
 
@@ -313,10 +313,10 @@ function changeCluster(context: PlanContext, shards: Shard[]): Step<Action>[] {
   const { desired, counted, gone, owned, upgrades } = context;
   if (!context.begun) return [];
   const unfinished = findUnfinishedSlotMoves(counted);
-  const deferred = unfinished.filter((each) => !isMoveVersionCompatible(each, counted));
+  const deferred = unfinished.filter((each) => !canTargetReadSourceKeys(each, counted));
   const afterUnfinished = slotOwnersAfterMoves(
     owned,
-    unfinished.filter((each) => isMoveVersionCompatible(each, counted)),
+    unfinished.filter((each) => canTargetReadSourceKeys(each, counted)),
   );
   const beforeRebalance = slotOwnersAfterPromotions(slotOwnersAfterMoves(afterUnfinished, deferred), shards);
   const primaries = shards.map(({ head }) => head);

@@ -2,7 +2,7 @@ import type { Guest } from "../../guest/guest";
 import { parseUpstreamVersion, readInstalledVersion } from "../../guest/packages";
 import { sh } from "../../guest/shell";
 import { isUnitDown } from "../../guest/unit";
-import { statusRowIfKeptStopped } from "../../member/report";
+import { statusRowIfStoppedOnPurpose } from "../../member/report";
 import type { Member } from "../../planning/spec";
 import type { MemberStatusRow } from "../datastore";
 import { isLoadingError, queryServer, type RedisContext, type ServerView } from "./cluster/client";
@@ -18,7 +18,11 @@ export async function reportMemberStatus(cluster: RedisContext, { name }: Member
   const { server } = vendorPackagesAndUser(cluster.spec.options);
   const state = await readServerUnitState(guest, cluster);
   const version = parseUpstreamVersion(await readInstalledVersion(guest, server));
-  const held = await statusRowIfKeptStopped(guest, { unit: state, server: "the server", wanted: cluster.spec.state });
+  const held = await statusRowIfStoppedOnPurpose(guest, {
+    unit: state,
+    server: "the server",
+    wanted: cluster.spec.state,
+  });
   if (held) return { ...held, version };
   if (isUnitDown(state)) return { role: "down", state, version, wrong: { what: `the server on ${name} is ${state}` } };
   const { said: view, why } = await queryServer(guest, cluster.authority);

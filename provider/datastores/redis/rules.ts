@@ -7,7 +7,7 @@ import {
   checkOtherMembersAreServing,
   type SafetyRule as BaseRule,
 } from "../../member/rules";
-import { namesFromStatuses, memberNamesWhere, statusesWhere } from "../../member/status";
+import { memberNamesFromStatuses, memberNamesWhere, statusesWhere } from "../../member/status";
 import type { Membership as BaseMembership } from "../../member/membership";
 import {
   describeMembers,
@@ -89,7 +89,7 @@ const noUnmanagedNodeIsRunning: Rule = ({ counted, forgotten }) => {
   const witnesses = runningMembers(counted).filter(([, { knows, failed }]) =>
     knows.some((id) => !known.has(id) && !failed.includes(id)),
   );
-  const [witness] = namesFromStatuses(witnesses);
+  const [witness] = memberNamesFromStatuses(witnesses);
   if (witness === undefined || counted.some(([, status]) => isClusterRoleUnknown(status))) return undefined;
   return new Refused(
     "cannot change a cluster that contains a running node which is not one of its members",
@@ -126,7 +126,7 @@ function describeManualRecovery(statuses: Statuses, unserved: Slots): string {
   const orphans = views
     .filter(([, { of }]) => of !== undefined && !views.some(([, { id }]) => id === of))
     .sort(([, a], [, b]) => (b.offset ?? 0) - (a.offset ?? 0));
-  const candidates = namesFromStatuses(
+  const candidates = memberNamesFromStatuses(
     orphans.filter(([, { of }], index) => orphans.findIndex(([, other]) => other.of === of) === index),
   );
   if (candidates.length > 0) {
@@ -154,7 +154,7 @@ const cliCommand = (member: string, command: string): string =>
 const failoverStaysPossible: Rule = ({ counted, replaced }) => {
   if (replaced.length === 0) return undefined;
   const down = statusesWhere(counted, (status, name) => !replaced.includes(name) && !(status.is === "up" && status.ok));
-  if (down.length > 0) return checkOtherMembersAreServing(namesFromStatuses(down), describeMembers(down));
+  if (down.length > 0) return checkOtherMembersAreServing(memberNamesFromStatuses(down), describeMembers(down));
   const hasShardPeer = (name: string) =>
     counted.some(([other, status]) => other !== name && shardOf(other) === shardOf(name) && hasJoinedCluster(status));
   if (replaced.every(hasShardPeer)) return undefined;
@@ -196,13 +196,13 @@ export function checkServersCanBeReplaced(replaced: string[], observed: Record<s
 /** Describes how the user can make a replica take over from a primary. */
 function describeSwitchover(primary: string, peers: Statuses): string {
   const linked = statusesWhere(peers, (status) => status.is === "up" && status.linked);
-  const candidates = namesFromStatuses(statusesWhere(linked, (status) => status.is === "up" && !status.unsaved)).join(
-    " or ",
-  );
+  const candidates = memberNamesFromStatuses(
+    statusesWhere(linked, (status) => status.is === "up" && !status.unsaved),
+  ).join(" or ");
   if (linked.length === 0)
-    return `no replica is in sync. Wait until ${namesFromStatuses(peers).join(" or ")} has reconnected, then run \`pulumi refresh\``;
+    return `no replica is in sync. Wait until ${memberNamesFromStatuses(peers).join(" or ")} has reconnected, then run \`pulumi refresh\``;
   if (candidates === "")
-    return `no replica has all data on disk. Wait until ${namesFromStatuses(linked).join(" or ")} has saved its data, then run \`pulumi refresh\``;
+    return `no replica has all data on disk. Wait until ${memberNamesFromStatuses(linked).join(" or ")} has saved its data, then run \`pulumi refresh\``;
   return `remove \`replace\` and change \`restartTrigger\`. The rolling restart promotes a replica in each shard, and you can then replace ${primary}. If ${candidates} must be replaced too, replace it before the restart. If the primary's server is broken, run \`openstack server stop ${primary}\`, wait for the failover, and run \`pulumi refresh\``;
 }
 

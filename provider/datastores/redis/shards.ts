@@ -118,7 +118,7 @@ function primaryOf(member: string | undefined, statuses: Statuses): string | und
 }
 
 /** Returns whether the target of a move can read the source's keys. A server cannot read keys from a newer version. */
-export function isMoveVersionCompatible({ from, to }: Move<string>, statuses: Statuses): boolean {
+export function canTargetReadSourceKeys({ from, to }: Move<string>, statuses: Statuses): boolean {
   const [sourceVersion, targetVersion] = [runningVersionOf(statuses, from), runningVersionOf(statuses, to)];
   return sourceVersion === undefined || targetVersion === undefined || !isOlderVersion(targetVersion, sourceVersion);
 }

@@ -1,7 +1,7 @@
 import {
-  describeNeitherUpNorDown,
+  describeIndeterminateStatus,
   summarizeMembers,
-  namesFromStatuses,
+  memberNamesFromStatuses,
   type UnobservedMemberStatus,
   type CommonHostStatus as BaseHostStatus,
   type Statuses as StatusesOf,
@@ -109,7 +109,7 @@ export const membersInFailover = (statuses: Statuses): string[] => {
       view.role === "replica" &&
       !runningMembers(statuses).some(([other, { role }]) => role === "primary" && shardOf(other) === shardOf(name)),
   );
-  return namesFromStatuses(
+  return memberNamesFromStatuses(
     replicas.filter(([name, { id }]) =>
       replicas.some(([other, { of }]) => of === id && shardOf(other) === shardOf(name)),
     ),
@@ -136,7 +136,7 @@ export const describeMembers = (statuses: Statuses): string => summarizeMembers(
 
 function describeMember(status: Status): string {
   if (status.is === "up") return describeRunningMember(status);
-  if (status.is !== "down") return describeNeitherUpNorDown(status);
+  if (status.is !== "down") return describeIndeterminateStatus(status);
   const left = status.left ? ", removed from the cluster" : "";
   const held = status.held ? `, held stopped as ${status.held}` : "";
   return `${describeStoppedMember(status)}${left}${held}`;

@@ -1,10 +1,10 @@
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { oncePerStepHandler } from "../../member/runContext";
+import { handlerThatRunsOncePerStep } from "../../member/runContext";
 import type { Member } from "../../planning/spec";
 import { chooseAdmintoolsHost } from "./hosts";
 import { writeLicense } from "./parameters";
-import { dataPath, adminUser, debFile, lastInstallerReleaseFile, allMembers, type VerticaContext } from "./layout";
+import { dataPath, adminUser, debFile, installerReleaseFile, allMembers, type VerticaContext } from "./layout";
 import type { ActionHandler } from "./prepare";
 import { runAdminTool } from "./tools";
 
@@ -18,7 +18,7 @@ const removeKeyScript = sh`rm -f ${keyFile} ${keyFile}.pub; [ ! -e ${rootAuthori
  * Runs `install_vertica` to add members as hosts of the Vertica cluster. It also sets up an existing host again after
  * its server was replaced or its Vertica release changed.
  */
-export const addHostsToCluster: ActionHandler = oncePerStepHandler(async (cluster, members) => {
+export const addHostsToCluster: ActionHandler = handlerThatRunsOncePerStep(async (cluster, members) => {
   const { hosts, guest } = await chooseAdmintoolsHost(cluster);
   const added = members.map(({ address }) => address).filter((address) => !hosts.includes(address));
   const all = allMembers(cluster).filter(({ address }) => [...hosts, ...added].includes(address));
@@ -27,7 +27,7 @@ export const addHostsToCluster: ActionHandler = oncePerStepHandler(async (cluste
   await runInstaller(cluster, guest, all, hostFlags);
   await setUpMutualSsh(cluster, all);
   for (const { name } of all)
-    await (await cluster.guest(name)).write(lastInstallerReleaseFile, cluster.spec.options.version);
+    await (await cluster.guest(name)).write(installerReleaseFile, cluster.spec.options.version);
 });
 
 /** Removes a member's host from the cluster, and its SSH key from all other hosts. */

@@ -1,4 +1,4 @@
-import { oncePerStepHandler } from "../../member/runContext";
+import { handlerThatRunsOncePerStep } from "../../member/runContext";
 import { moveOldDataAside } from "../../member/dataDirectory";
 import { mountDataVolume } from "../../member/prepare";
 import { addHostsToCluster } from "./enrol";
@@ -11,7 +11,7 @@ import {
   removeNodeAndHost,
   markMembersAsJoined,
   applyKSafety,
-  rebalanceOntoNodes,
+  rebalanceAfterAddingNodes,
 } from "./nodes";
 import { applyLicenseAndParameters } from "./parameters";
 import { dataPath } from "./layout";
@@ -31,7 +31,7 @@ import {
   resizeMemberServer,
   restartMember,
   startNodesOrDatabase,
-  waitForToolsAndNodeStartup,
+  waitUntilMemberIsIdle,
 } from "./startStop";
 
 const clean: ActionHandler = async (cluster, member) => {
@@ -41,14 +41,14 @@ const clean: ActionHandler = async (cluster, member) => {
   await createDataDirectory(guest);
 };
 
-const verify: ActionHandler = oncePerStepHandler(async (cluster, members) => {
+const verify: ActionHandler = handlerThatRunsOncePerStep(async (cluster, members) => {
   await waitForAllNodesUp(cluster);
   await markMembersAsJoined(cluster, members);
 });
 
 /** The function that performs each kind of plan step, keyed by action name. */
 export const handlersByAction: Record<Action, ActionHandler> = {
-  wait: waitForToolsAndNodeStartup,
+  wait: waitUntilMemberIsIdle,
   fetch: fetchVerticaPackage,
   install: installVertica,
   mount: mountDataVolume,
@@ -60,7 +60,7 @@ export const handlersByAction: Record<Action, ActionHandler> = {
   recover: recoverFromLastGoodEpoch,
   tune: applyLicenseAndParameters,
   join: addOrRecoverNode,
-  rebalance: rebalanceOntoNodes,
+  rebalance: rebalanceAfterAddingNodes,
   protect: applyKSafety,
   secure: applySecuritySettings,
   restart: restartMember,

@@ -15,13 +15,13 @@ const confFile = "/opt/vertica/config/admintools.conf";
 const backupFile = `${dataPath}/admintools.conf`;
 
 /** The addresses in admintools.conf: `hosts` has all cluster hosts, and `listed` has the hosts with a database node. */
-export interface AdmintoolsHosts {
+export interface AdmintoolsConf {
   hosts: string[];
   listed: string[];
 }
 
 /** Reads the host and node addresses from a member's admintools.conf. */
-export async function readAdmintoolsHosts(guest: Guest): Promise<AdmintoolsHosts> {
+export async function readAdmintoolsConf(guest: Guest): Promise<AdmintoolsConf> {
   const text = await guest.probe(sh`cat ${confFile} 2>/dev/null || true`);
   const nodes = text.matchAll(new RegExp(`^v_${databaseName}_node\\d+ *= *([^,\\s]+),`, "gm"));
   return {
@@ -48,9 +48,9 @@ export const connectToMembers = (cluster: VerticaContext): Promise<Guest[]> =>
  * A member whose admintools.conf lists the database is preferred. The tools copy that file to all hosts, so running
  * them on a new host would erase the database from every copy.
  */
-export async function chooseAdmintoolsHost(cluster: VerticaContext): Promise<AdmintoolsHosts & { guest: Guest }> {
+export async function chooseAdmintoolsHost(cluster: VerticaContext): Promise<AdmintoolsConf & { guest: Guest }> {
   const guests = await remainingGuests(cluster);
-  const all = await Promise.all(guests.map(async (guest) => ({ guest, ...(await readAdmintoolsHosts(guest)) })));
+  const all = await Promise.all(guests.map(async (guest) => ({ guest, ...(await readAdmintoolsConf(guest)) })));
   const withDatabase = all.find(({ listed }) => listed.length > 0);
   return withDatabase ?? (await restoreFromBackup(guests)) ?? all.find(({ hosts }) => hosts.length > 0) ?? all[0]!;
 }
@@ -73,7 +73,7 @@ async function remainingGuests(cluster: VerticaContext): Promise<Guest[]> {
 export const deleteAdmintoolsConf = (guest: Guest): Promise<string> => guest.run(sh`rm -f ${confFile}`);
 
 /** Restores admintools.conf on the member that has the newest backup. Returns undefined if no volume has a backup. */
-async function restoreFromBackup(guests: Guest[]): Promise<(AdmintoolsHosts & { guest: Guest }) | undefined> {
+async function restoreFromBackup(guests: Guest[]): Promise<(AdmintoolsConf & { guest: Guest }) | undefined> {
   const backupTimeOn = async (guest: Guest) =>
     Number(await guest.probe(sh`stat -c %Y ${backupFile} 2>/dev/null || echo 0`));
   const times = await Promise.all(guests.map(backupTimeOn));
@@ -81,7 +81,7 @@ async function restoreFromBackup(guests: Guest[]): Promise<(AdmintoolsHosts & { 
   if (newest === 0) return undefined;
   const guest = guests[times.indexOf(newest)]!;
   await guest.run(sh`cp ${backupFile} ${confFile}; chown --reference=${dirname(confFile)} ${confFile}`);
-  return { guest, ...(await readAdmintoolsHosts(guest)) };
+  return { guest, ...(await readAdmintoolsConf(guest)) };
 }
 
 /** Copies each desired member's admintools.conf to its data volume. */

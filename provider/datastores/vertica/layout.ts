@@ -23,13 +23,13 @@ export const restartTriggerFile = `${configDirectory}/options`;
 /**
  * The `restartTrigger` value with which the node last started. A restart is pending if `restartTriggerFile` differs.
  */
-export const restartTriggerAtStartFile = "/run/datastores/vertica-options";
+export const appliedRestartTriggerFile = "/run/datastores/vertica-options";
 export const renderRestartTriggerFile = ({ restartTrigger = "" }: Options): string =>
   `${JSON.stringify(restartTrigger)}\n`;
 /** A shell command that copies `restartTriggerFile` to `appliedRestartTriggerFile`, unless the node is running. */
-export const recordRestartTriggerScript = `pgrep -x vertica >/dev/null || install -D ${restartTriggerFile} ${restartTriggerAtStartFile}`;
+export const restartTriggerCopyScript = `pgrep -x vertica >/dev/null || install -D ${restartTriggerFile} ${appliedRestartTriggerFile}`;
 /** The file that records which Vertica release was installed when `install_vertica` last set up this host. */
-export const lastInstallerReleaseFile = `${configDirectory}/enrolled`;
+export const installerReleaseFile = `${configDirectory}/enrolled`;
 export const debFile = "/var/cache/datastores/vertica.deb";
 
 /** Returns all members: first the desired ones, then those that are being removed. */

@@ -4,12 +4,12 @@ import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { measureVolumeIo } from "../../guest/traffic";
 import { observeDataVolume, writeVolumeMarker } from "../../guest/volume";
-import { oncePerStepHandler } from "../../member/runContext";
+import { handlerThatRunsOncePerStep } from "../../member/runContext";
 import { measureDiskUsage } from "../../member/dataDirectory";
 import type { Member } from "../../planning/spec";
 import { removeHost } from "./enrol";
 import { kSafetyQuery, waitForAllNodesUp, findRespondingNode } from "./gates";
-import { connectToMembers, readAdmintoolsHosts, chooseAdmintoolsHost, backUpAdmintoolsConf } from "./hosts";
+import { connectToMembers, readAdmintoolsConf, chooseAdmintoolsHost, backUpAdmintoolsConf } from "./hosts";
 import { readVolumeMetadata } from "./volumeNotes";
 import { applyLicenseAndParameters } from "./parameters";
 import { databaseName, databasePath, dataPath, allMembers, systemdUnit, type VerticaContext } from "./layout";
@@ -40,7 +40,7 @@ const moveDatabaseAside = (guest: Guest): Promise<string> =>
   );
 
 /** Creates the database and restarts it once, because encryption between nodes takes effect only after a restart. */
-export const createDatabase: ActionHandler = oncePerStepHandler(async (cluster, members) => {
+export const createDatabase: ActionHandler = handlerThatRunsOncePerStep(async (cluster, members) => {
   for (const member of allMembers(cluster)) {
     const guest = await cluster.guest(member.name);
     const [{ hasHadData, left }] = await observeDataVolume(guest, cluster.spec.owner, member, ":");
@@ -75,8 +75,7 @@ export const createDatabase: ActionHandler = oncePerStepHandler(async (cluster, 
 
 export const addOrRecoverNode: ActionHandler = async (cluster, member) => {
   const { guest } = await findRespondingNode(cluster);
-  if ((await readAdmintoolsHosts(guest)).listed.includes(member.address))
-    return startNode(cluster, member, ["--force"]);
+  if ((await readAdmintoolsConf(guest)).listed.includes(member.address)) return startNode(cluster, member, ["--force"]);
   await prepareNodesForStart(cluster, [member]);
   await runAdminTool(
     guest,
@@ -141,12 +140,12 @@ async function setNodeTypeAndRebalance(
   );
 }
 
-export const rebalanceOntoNodes: ActionHandler = oncePerStepHandler(async (cluster, members) => {
+export const rebalanceAfterAddingNodes: ActionHandler = handlerThatRunsOncePerStep(async (cluster, members) => {
   await setNodeTypeAndRebalance(cluster, members, "PERMANENT");
   await markMembersAsJoined(cluster, members);
 });
 
-export const moveDataOffNodes: ActionHandler = oncePerStepHandler((cluster, members) =>
+export const moveDataOffNodes: ActionHandler = handlerThatRunsOncePerStep((cluster, members) =>
   setNodeTypeAndRebalance(cluster, members, "EPHEMERAL"),
 );
 
@@ -181,7 +180,7 @@ export async function applyKSafety(cluster: VerticaContext): Promise<void> {
 /** Removes a member's node from the database and its host from the cluster. The files on its volume are kept. */
 export const removeNodeAndHost: ActionHandler = async (cluster, member) => {
   const { guest } = await findRespondingNode(cluster);
-  if ((await readAdmintoolsHosts(guest)).listed.includes(member.address)) {
+  if ((await readAdmintoolsConf(guest)).listed.includes(member.address)) {
     await waitForAllNodesUp(cluster);
     const commandLine = admintoolsCommand(
       "db_remove_node",

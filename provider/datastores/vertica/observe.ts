@@ -3,20 +3,20 @@ import { startGuardScriptPath } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
 import { printInstalledVersionScript, findMissingPackages } from "../../guest/packages";
 import { parseKeyValues } from "../../guest/shell";
-import { observeMemberVolume, printUnheldPackageScript } from "../../member/observe";
+import { observeMemberVolume, printPackageNotOnHoldScript } from "../../member/observe";
 import type { Member } from "../../planning/spec";
 import { defaultCaNames } from "../../security/authorities";
 import { nodesQuery, kSafetyQuery, parseNodes, isVerticaRunning } from "./gates";
-import { readAdmintoolsHosts } from "./hosts";
+import { readAdmintoolsConf } from "./hosts";
 import { parametersQuery, hasDesiredLicenseAndParameters, isRestartPending } from "./parameters";
 import {
   databaseName,
   dataDirectoryName,
-  lastInstallerReleaseFile,
+  installerReleaseFile,
   memberNameByAddress,
   restartTriggerFile,
   renderRestartTriggerFile,
-  restartTriggerAtStartFile,
+  appliedRestartTriggerFile,
   type VerticaContext,
 } from "./layout";
 import { securityQueries, areSecuritySettingsApplied } from "./secure";
@@ -83,12 +83,12 @@ async function observeHost(cluster: VerticaContext, guest: Guest) {
   const { release, guarded, unheld, enrolled, options, running } = parseKeyValues(
     await guest.probe(`echo "release=$(${printInstalledVersionScript("vertica")} || true)"
 [ ! -e ${startGuardScriptPath} ] || echo guarded=yes
-${printUnheldPackageScript(["vertica"])}
-echo "enrolled=$(cat ${lastInstallerReleaseFile} 2>/dev/null)"
+${printPackageNotOnHoldScript(["vertica"])}
+echo "enrolled=$(cat ${installerReleaseFile} 2>/dev/null)"
 echo "options=$(cat ${restartTriggerFile} 2>/dev/null)"
-echo "running=$(cat ${restartTriggerAtStartFile} 2>/dev/null)"`),
+echo "running=$(cat ${appliedRestartTriggerFile} 2>/dev/null)"`),
   );
-  const { hosts, listed } = await readAdmintoolsHosts(guest);
+  const { hosts, listed } = await readAdmintoolsConf(guest);
   const namesAt = (addresses: string[]) => addresses.map((address) => memberNameByAddress(cluster, address));
   const desiredOptions = renderRestartTriggerFile(cluster.spec.options).trim();
   return {

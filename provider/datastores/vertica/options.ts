@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { mustBeError, restartTriggerSchema } from "../options";
+import { mustBeMessage, restartTriggerSchema } from "../options";
 
 /** Patterns of the configuration parameters that users may not set, each with its error message. */
 const forbiddenParameters: [RegExp, string][] = [
@@ -23,15 +23,15 @@ const parameters = z.record(
     .refine((name) => forbiddenReason(name) === undefined, { error: ({ input }) => forbiddenReason(String(input)) }),
   z.union(
     [z.string().regex(/^[^\n\t]*$/), z.number().int()],
-    mustBeError("an integer or a single-line string (use 1 for true)"),
+    mustBeMessage("an integer or a single-line string (use 1 for true)"),
   ),
-  mustBeError("an object keyed by configuration parameter name"),
+  mustBeMessage("an object keyed by configuration parameter name"),
 );
 
-const releaseError = mustBeError(
+const releaseError = mustBeMessage(
   'the package release as printed by `dpkg-deb --field FILE Version`, such as "24.4.0-0"',
 );
-const locationError = mustBeError("the path of a .deb on the image, or its http(s) URL");
+const locationError = mustBeMessage("the path of a .deb on the image, or its http(s) URL");
 
 export const optionsSchema = z.strictObject({
   restartTrigger: restartTriggerSchema,
@@ -39,14 +39,14 @@ export const optionsSchema = z.strictObject({
   deb: z.string(locationError).regex(/^(\/|https?:\/\/)[^\s$%]\S*$/, locationError),
   sha256: z
     .string()
-    .regex(/^[0-9a-f]{64}$/, mustBeError("the 64 hex digits that `sha256sum` prints for the .deb"))
+    .regex(/^[0-9a-f]{64}$/, mustBeMessage("the 64 hex digits that `sha256sum` prints for the .deb"))
     .optional(),
   license: z
-    .string(mustBeError("the text of a licence file"))
-    .min(1, mustBeError("the text of a licence file"))
+    .string(mustBeMessage("the text of a licence file"))
+    .min(1, mustBeMessage("the text of a licence file"))
     .optional(),
-  kSafety: z.literal([0, 1, 2], mustBeError("0, 1 or 2")),
+  kSafety: z.literal([0, 1, 2], mustBeMessage("0, 1 or 2")),
   configuration: parameters.default({}),
-  memberConfiguration: z.record(z.string(), parameters, mustBeError("an object keyed by member name")).default({}),
+  memberConfiguration: z.record(z.string(), parameters, mustBeMessage("an object keyed by member name")).default({}),
 });
 export type Options = z.infer<typeof optionsSchema>;

@@ -1,8 +1,8 @@
-import { namesFromStatuses, memberNamesWhere } from "../../member/status";
+import { memberNamesFromStatuses, memberNamesWhere } from "../../member/status";
 import { groupMembersForPlanning } from "../../member/membership";
 import {
   buildPlaceholderSteps,
-  offlineResizeOrRebuildSteps,
+  stepsToChangeIdleServers,
   sequentialSteps,
   parallelSteps,
   stepNoteForPendingChange,
@@ -139,8 +139,8 @@ function planHostPreparation(membership: PlanInput, upgraded: string[], toClean:
   const isEnrolled = ({ enrolled, hosts: known = [] }: (typeof reachable)[number][1], name: string) =>
     enrolled && known.includes(name) && ![...upgraded, ...toClean].includes(name);
   return [
-    ...offlineResizeOrRebuildSteps("rebuild", down.toRebuild, pending.rebuild),
-    ...offlineResizeOrRebuildSteps("resize", down.toResize, pending.resize),
+    ...stepsToChangeIdleServers("rebuild", down.toRebuild, pending.rebuild),
+    ...stepsToChangeIdleServers("resize", down.toResize, pending.resize),
     ...parallelSteps("install", toInstall).map((step) => ({
       ...step,
       ...(upgraded.length > 0 && { note: desired.version }),
@@ -180,7 +180,7 @@ function planCreation(membership: PlanInput): Step<Action>[] {
     { do: "secure", on: members.slice(0, 1) },
     ...sequentialSteps(
       "leave",
-      namesFromStatuses(membership.leaving).filter((name) => hosts.includes(name)),
+      memberNamesFromStatuses(membership.leaving).filter((name) => hosts.includes(name)),
     ),
     { do: "verify", on: members },
   ];
@@ -304,7 +304,7 @@ function planGrowth(
 function planShrink(membership: PlanInput, [runningMember, view]: [string, RunningStatus]): Step<Action>[] {
   const { wanted: desired, leaving } = membership;
   const hosts = clusterHosts(membership.counted);
-  const leavers = namesFromStatuses(leaving).filter((name) => name in view.nodes || hosts.includes(name));
+  const leavers = memberNamesFromStatuses(leaving).filter((name) => name in view.nodes || hosts.includes(name));
   const { is = 0, wanted: to = is } = view.kSafety ?? {};
   const protect = (isNeeded: boolean, on: string): Step<Action>[] =>
     isNeeded ? [{ do: "protect", on: [on], note: `K-safety from ${is} to ${to}` }] : [];

@@ -21,7 +21,7 @@ import {
   adminUser,
   debFile,
   configDirectory,
-  recordRestartTriggerScript,
+  restartTriggerCopyScript,
   restartTriggerFile,
   renderRestartTriggerFile,
   systemdUnit,
@@ -76,7 +76,7 @@ export const installVertica: ActionHandler = async (cluster, member, step) => {
   await guest.run(
     sh`id ${adminUser} >/dev/null 2>&1 || useradd --create-home --user-group --shell /bin/bash --password '*' ${adminUser}`,
   );
-  const preStartCommand = `/bin/sh -c "${recordRestartTriggerScript}"`;
+  const preStartCommand = `/bin/sh -c "${restartTriggerCopyScript}"`;
   await installStartGuard(guest, systemdUnit, {
     server: "vertica",
     user: adminUser,

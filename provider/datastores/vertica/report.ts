@@ -2,7 +2,7 @@ import { errorMessage } from "../../errors";
 import type { Guest } from "../../guest/guest";
 import { readInstalledVersion } from "../../guest/packages";
 import { sh } from "../../guest/shell";
-import { statusRowIfKeptStopped } from "../../member/report";
+import { statusRowIfStoppedOnPurpose } from "../../member/report";
 import type { Member } from "../../planning/spec";
 import type { StdinCommand, MemberStatusRow } from "../datastore";
 import { queryNodes, isVerticaRunning } from "./gates";
@@ -16,7 +16,7 @@ export async function reportMemberStatus(cluster: VerticaContext, { name }: Memb
   const guest = await cluster.guest(name);
   const version = (await readInstalledVersion(guest, "vertica")).trim() || undefined;
   if (!(await isVerticaRunning(guest))) {
-    const held = await statusRowIfKeptStopped(guest, {
+    const held = await statusRowIfStoppedOnPurpose(guest, {
       unit: "inactive",
       server: "Vertica",
       wanted: cluster.spec.state,

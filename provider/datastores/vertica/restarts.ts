@@ -1,5 +1,5 @@
 import { memberNamesWhere } from "../../member/status";
-import { offlineResizeOrRebuildSteps, parallelSteps, type Step } from "../../planning/step";
+import { stepsToChangeIdleServers, parallelSteps, type Step } from "../../planning/step";
 import { noServerChanges, type PendingServerChanges } from "../../planning/spec";
 import type { PlanInput } from "./rules";
 import { runningMembers } from "./status";
@@ -51,8 +51,8 @@ export function planRestarts(
       nodes,
       mustRestart.length > 0 ? "all nodes have restarted" : `all nodes have restarted, ${condition}`,
     ),
-    ...offlineResizeOrRebuildSteps("rebuild", rebuilt!, pending.rebuild),
-    ...offlineResizeOrRebuildSteps("resize", resized!, pending.resize),
+    ...stepsToChangeIdleServers("rebuild", rebuilt!, pending.rebuild),
+    ...stepsToChangeIdleServers("resize", resized!, pending.resize),
     ...stepsAfterRebuild(rebuilt!),
     { do: "start", on: nodes, argument: "all" },
   ];
@@ -64,7 +64,7 @@ function planNodeRestart(name: string, { resize, rebuild }: PendingServerChanges
   if (!(name in rebuild)) return [name in resize ? { do: "resize", on, note: resize[name] } : { do: "restart", on }];
   return [
     { do: "rebuild", on, note: rebuild[name] },
-    ...offlineResizeOrRebuildSteps("resize", name in resize ? on : [], resize),
+    ...stepsToChangeIdleServers("resize", name in resize ? on : [], resize),
     ...stepsAfterRebuild(on),
     { do: "start", on },
   ];

@@ -7,7 +7,7 @@ import {
   checkOtherMembersAreServing,
   type SafetyRule,
 } from "../../member/rules";
-import { namesFromStatuses, memberNamesWhere } from "../../member/status";
+import { memberNamesFromStatuses, memberNamesWhere } from "../../member/status";
 import type { Membership } from "../../member/membership";
 import type { DesiredClusterState } from "../../planning/spec";
 import { isOlderVersion } from "../../planning/versions";
@@ -69,7 +69,7 @@ const noHostIsForgotten: SafetyRule<PlanInput> = ({ forgotten, counted }) => {
 };
 
 const noUnmanagedNodes: SafetyRule<PlanInput> = ({ counted }) => {
-  const unmanaged = databaseNodes(counted).filter((name) => !namesFromStatuses(counted).includes(name));
+  const unmanaged = databaseNodes(counted).filter((name) => !memberNamesFromStatuses(counted).includes(name));
   return (
     unmanaged.length > 0 &&
     new Refused(
@@ -160,7 +160,7 @@ const rules: SafetyRule<PlanInput>[] = [
   (membership) => checkAllMemberStatesKnown(membership, describeMembers),
   ({ counted }) => checkNoUnrecognizedVolume(counted, describeMembers),
   (membership) =>
-    checkNoDataMissing(membership, describeMembers, namesFromStatuses(runningMembers(membership.counted))),
+    checkNoDataMissing(membership, describeMembers, memberNamesFromStatuses(runningMembers(membership.counted))),
   noHostIsForgotten,
   noUnmanagedNodes,
   majorityHasData,
@@ -173,7 +173,7 @@ const rules: SafetyRule<PlanInput>[] = [
 export const checkSafetyRules = (membership: PlanInput): Refused | undefined => firstRefusal(rules, membership);
 
 /** The sizes, in bytes, that decide whether a rebalance fits on the members' volumes. */
-export interface RebalanceDiskSpace {
+export interface DiskUsageForRebalance {
   /** The size of all tables after the rebalance, including all copies. */
   total: number;
   /** The size of the largest table after the rebalance, including all copies. */
@@ -188,7 +188,7 @@ const formatGib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(2)} Gi
  * Returns a refusal if a member has too little free space for a rebalance. Each member needs space for the rows that it
  * gains, plus twice its share of the largest table.
  */
-export function checkRebalanceSpace({ total, largest, members }: RebalanceDiskSpace): Refused | undefined {
+export function checkRebalanceSpace({ total, largest, members }: DiskUsageForRebalance): Refused | undefined {
   const count = Object.keys(members).length;
   const requiredSpace = (held: number) => Math.max(0, total / count - held) + (2 * largest) / count;
   const lackingSpace = Object.entries(members).filter(([, { held, free }]) => free < requiredSpace(held));

@@ -1,14 +1,14 @@
 import { waitUntil } from "../../waiting";
-import { takeDataOwnershipScriptPath } from "../../guest/guard";
+import { dataOwnershipScriptPath } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
 import { measureVolumeIo } from "../../guest/traffic";
 import { markMemberStopped, clearMemberStoppedMark } from "../../guest/volume";
-import { oncePerStepHandler } from "../../member/runContext";
+import { handlerThatRunsOncePerStep } from "../../member/runContext";
 import type { Member } from "../../planning/spec";
 import { recoveryApprovalToken, readLastGoodEpoch, recoveryNotApprovedError } from "./epoch";
 import { waitForAllNodesUp, queryNodes, refuseIfUnsafeToStop, isVerticaRunning, findRespondingNode } from "./gates";
 import { chooseAdmintoolsHost } from "./hosts";
-import { databaseName, recordRestartTriggerScript, type VerticaContext } from "./layout";
+import { databaseName, restartTriggerCopyScript, type VerticaContext } from "./layout";
 import type { ActionHandler } from "./prepare";
 import {
   admintoolsCommand,
@@ -27,7 +27,7 @@ export async function prepareNodesForStart(cluster: VerticaContext, members: Mem
   for (const member of members) {
     const guest = await cluster.guest(member.name);
     await clearMemberStoppedMark(guest, cluster.spec.owner, member);
-    await guest.run(`${takeDataOwnershipScriptPath}; ${recordRestartTriggerScript}`);
+    await guest.run(`${dataOwnershipScriptPath}; ${restartTriggerCopyScript}`);
   }
 }
 
@@ -44,7 +44,7 @@ const waitUntilUpOrExited = (cluster: VerticaContext, guest: Guest): Promise<voi
       ),
   );
 
-export const waitForToolsAndNodeStartup: ActionHandler = async (cluster, { name }) => {
+export const waitUntilMemberIsIdle: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
   await waitForAdminToolToFinish(guest, "finish a command from an earlier run");
   await waitUntilUpOrExited(cluster, guest);
@@ -94,13 +94,15 @@ export async function startDatabase(cluster: VerticaContext, members: Member[]):
   }
 }
 
-export const startNodesOrDatabase: ActionHandler = oncePerStepHandler(async (cluster, members, { argument }) => {
-  if (argument !== "all") for (const member of members) await startNode(cluster, member);
-  else if (!(await startDatabase(cluster, members)))
-    throw recoveryNotApprovedError(await readLastGoodEpoch(cluster, members));
-});
+export const startNodesOrDatabase: ActionHandler = handlerThatRunsOncePerStep(
+  async (cluster, members, { argument }) => {
+    if (argument !== "all") for (const member of members) await startNode(cluster, member);
+    else if (!(await startDatabase(cluster, members)))
+      throw recoveryNotApprovedError(await readLastGoodEpoch(cluster, members));
+  },
+);
 
-export const recoverFromLastGoodEpoch: ActionHandler = oncePerStepHandler(async (cluster, members) => {
+export const recoverFromLastGoodEpoch: ActionHandler = handlerThatRunsOncePerStep(async (cluster, members) => {
   if (await startDatabase(cluster, members)) return;
   const observed = await readLastGoodEpoch(cluster, members);
   if (recoveryApprovalToken(observed) !== cluster.spec.recovery?.evidence) throw recoveryNotApprovedError(observed);
@@ -126,7 +128,7 @@ export async function stopDatabase(cluster: VerticaContext): Promise<void> {
 }
 
 /** Stops the database and keeps it stopped across reboots. Otherwise a rebooted node would start without the others. */
-export const stopAndKeepStopped: ActionHandler = oncePerStepHandler(async (cluster, members) => {
+export const stopAndKeepStopped: ActionHandler = handlerThatRunsOncePerStep(async (cluster, members) => {
   const guests = await Promise.all(members.map(({ name }) => cluster.guest(name)));
   if ((await Promise.all(guests.map(isVerticaRunning))).includes(true)) {
     await waitForAllNodesUp(cluster);

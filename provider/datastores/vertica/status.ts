@@ -1,6 +1,6 @@
 import {
-  describeVolumeMarker,
-  describeNeitherUpNorDown,
+  removedOrStoppedSuffix,
+  describeIndeterminateStatus,
   summarizeMembers,
   type CommonHostStatus as PreparedMember,
   type DatastoreStatus,
@@ -68,7 +68,7 @@ function describeMember(status: Status): string {
     const observed = nodesNotUp.map(([name, state]) => `, seeing ${name} as ${state}`).join("");
     return `up in a database of ${Object.keys(status.nodes).length} nodes${observed}`;
   }
-  if (status.is !== "down") return describeNeitherUpNorDown(status);
+  if (status.is !== "down") return describeIndeterminateStatus(status);
   const lost = status.hasHadData && !status.data ? " (data lost)" : "";
-  return `down ${status.data ? "with" : "without"} data${lost}${describeVolumeMarker(status)}`;
+  return `down ${status.data ? "with" : "without"} data${lost}${removedOrStoppedSuffix(status)}`;
 }

@@ -3,7 +3,7 @@ import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { measureVolumeIo } from "../../guest/traffic";
 import { readUnitState } from "../../guest/unit";
-import { runAsDbadminPrefix } from "./vsql";
+import { dbadminCommandPrefix } from "./vsql";
 
 const toolUnit = "datastores-vertica.service";
 const toolLogFile = "/run/datastores/vertica-tool.log";
@@ -63,7 +63,7 @@ systemd-run --quiet --no-block --unit=${toolUnit} --service-type=oneshot ${prope
 
 /** Returns the command line that runs an `admintools` tool as Vertica's administrator. */
 export const admintoolsCommand = (tool: string, ...args: string[]): string[] => [
-  ...runAsDbadminPrefix,
+  ...dbadminCommandPrefix,
   "/opt/vertica/bin/admintools",
   "-t",
   tool,

@@ -3,14 +3,14 @@ import { sh } from "../../guest/shell";
 import { databaseName, adminUser } from "./layout";
 
 /** The prefix that runs a command as Vertica's administrator. */
-export const runAsDbadminPrefix = ["runuser", "-u", adminUser, "--"];
+export const dbadminCommandPrefix = ["runuser", "-u", adminUser, "--"];
 
 /**
  * The `vsql` command line that connects to the local node as `dbadmin`. It has no password, because `vsql` cannot read
  * one from standard input. The database trusts local `dbadmin` logins instead.
  */
 export const vsqlCommand = [
-  ...runAsDbadminPrefix,
+  ...dbadminCommandPrefix,
   "/opt/vertica/bin/vsql",
   "-X",
   "-d",

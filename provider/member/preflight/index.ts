@@ -22,7 +22,7 @@ import {
 export type { PreflightProblem, PreflightCheck, PreflightHost, Severity } from "./check";
 
 /** The checks that run only on new hosts, in the order in which their problems should be fixed. */
-export const newHostChecks: PreflightCheck[] = [
+export const checksForNewHosts: PreflightCheck[] = [
   checkAptAndSystemd,
   checkTestedPlatform,
   checkSameOsRelease,
@@ -40,7 +40,7 @@ export const newHostChecks: PreflightCheck[] = [
 ];
 
 /** The checks that run on every host. */
-export const allHostChecks: PreflightCheck[] = [
+export const checksForEveryHost: PreflightCheck[] = [
   checkRootFileSystem,
   checkClockOffset,
   checkTimeService,

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
-import { printCertificatesScript } from "../../../provider/member/observe";
+import { printCertificateStatusScript } from "../../../provider/member/observe";
 import {
   trustBundleOf,
   splitCertificates,
@@ -64,7 +64,7 @@ describe("a member's certificates", () => {
     const mend = async () =>
       (await writeCertificates(guest, self, { wanted: one, step: undefined }, { ...place, folder })).isNewCertificate;
     const isKeyless = async () =>
-      (await shell(printCertificatesScript(folder, "/dev/null", ""))).includes("keyless=yes");
+      (await shell(printCertificateStatusScript(folder, "/dev/null", ""))).includes("keyless=yes");
     try {
       await mend();
       for (const file of ["server.key", "server.pem"]) {

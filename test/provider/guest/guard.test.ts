@@ -3,8 +3,8 @@ import {
   installStartGuard,
   allowUnverifiedStartScript,
   recordDataVersionScript,
-  takeDataOwnershipScriptPath as takePath,
-  stateTransferFlushedCondition,
+  dataOwnershipScriptPath as takePath,
+  transferFlushedShellCondition,
 } from "../../../provider/guest/guard";
 import type { Guest } from "../../../provider/guest/guest";
 import { needsRoot, withPrivateMounts } from "./box";
@@ -117,7 +117,7 @@ exec setpriv --reuid=65534 --regid=65534 --clear-groups /bin/sh -c "$0"`,
 told() { TZ=$1 /bin/sh -c "$0" 2>/dev/null && echo yes || echo no; cat .transferred; }
 told UTC; told Asia/Tokyo
 dd if=/dev/zero of=full bs=4k 2>/dev/null || true
-told UTC; touch data/another 2>/dev/null; mv data/another data/space; told UTC; ${stateTransferFlushedCondition("data/space", ".")} && echo whole || echo cut`,
+told UTC; touch data/another 2>/dev/null; mv data/another data/space; told UTC; ${transferFlushedShellCondition("data/space", ".")} && echo whole || echo cut`,
       settle,
     ]);
     const lines = stdout.split("\n");

@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import execa from "execa";
-import { readLockHolder, forceUnlockGuest } from "../../../provider/guest/lockHolder";
+import { readGuestLockStatus, forceUnlockGuest } from "../../../provider/guest/lockHolder";
 import { acquireLeases, requireLeaseScript } from "../../../provider/guest/lease";
 import { Box, needsRoot } from "./box";
 
@@ -41,14 +41,14 @@ describe("the lock holder of a guest", function () {
   };
 
   it("is empty if no run has held the lease", async () => {
-    deepEqual(await readLockHolder(box.guest("run-2")), { commands: [] });
+    deepEqual(await readGuestLockStatus(box.guest("run-2")), { commands: [] });
     deepEqual(box.held, []);
   });
 
   it("is reported with its lease and commands, without changing them", async () => {
     box.hold("run-1", 20);
     await runs("sleep 20; true");
-    const { lease: of, commands } = await readLockHolder(box.guest("run-2"));
+    const { lease: of, commands } = await readGuestLockStatus(box.guest("run-2"));
     deepEqual([of!.title, of!.seconds > 15 && of!.seconds <= 20], ["shop/test: create 3 members, on laptop", true]);
     deepEqual(
       commands.map(({ words, ended }) => [words, ended]),
@@ -59,14 +59,14 @@ describe("the lock holder of a guest", function () {
     );
     for (const { elapsed } of commands) match(elapsed, /^[\d:-]+$/);
     equal(box.held[0], "run-1");
-    equal((await readLockHolder(box.guest("run-2"))).commands.length, 2);
+    equal((await readGuestLockStatus(box.guest("run-2"))).commands.length, 2);
   });
 
   it("is still reported after its lease expires, while one of its commands runs", async () => {
     box.hold("run-1", 20);
     await runs("sleep 20; true");
     box.hold("run-1", -7);
-    const { lease: of, commands } = await readLockHolder(box.guest("run-2"));
+    const { lease: of, commands } = await readGuestLockStatus(box.guest("run-2"));
     deepEqual([of!.seconds <= -7, commands.length], [true, 2]);
   });
 
@@ -94,7 +94,7 @@ describe("the lock holder of a guest", function () {
       (await forceUnlockGuest(box.guest("run-2"))).commands.map(({ ended }) => ended),
       ["KILL", "KILL"],
     );
-    deepEqual(await readLockHolder(box.guest("run-2")), { commands: [] });
+    deepEqual(await readGuestLockStatus(box.guest("run-2")), { commands: [] });
   });
 
   it("can be force-unlocked twice", async () => {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import execa from "execa";
 import { mariadb } from "../../../provider/datastores/galera/vendors/vendor";
 import { hostRequirements } from "../../../provider/datastores/galera/requirements";
-import { allHostChecks, type PreflightHost } from "../../../provider/member/preflight";
+import { checksForEveryHost, type PreflightHost } from "../../../provider/member/preflight";
 import type { Guest } from "../../../provider/guest/guest";
 import {
   holdPackages,
@@ -15,7 +15,7 @@ import {
   printCandidateVersionScript,
   excludeFromUnattendedUpgrades,
   excludeFromNeedrestart,
-  listUnheldPackagesScript,
+  listPackagesNotOnHoldScript,
 } from "../../../provider/guest/packages";
 
 /** Returns the file that excludes packages with these prefixes from unattended upgrades. */
@@ -78,7 +78,7 @@ apt-mark() { echo "$@" >&2; }`;
   });
 
   it("are skipped, so that only the remaining packages are put on hold", async () => {
-    deepEqual((await shell(listUnheldPackagesScript(["mariadb", "galera", "valkey"]))).stdout, "mariadb-server");
+    deepEqual((await shell(listPackagesNotOnHoldScript(["mariadb", "galera", "valkey"]))).stdout, "mariadb-server");
     let told = "";
     await holdPackages(
       {
@@ -162,7 +162,7 @@ describe("packages excluded from unattended-upgrades", () => {
       needs: hostRequirements({ vendor: "mariadb", configuration: {} }),
       sight: { upgrades: true, reboots: false, spared: "" },
     } as unknown as PreflightHost;
-    const { wayForward } = allHostChecks.find(({ name }) => name === "checkUnattendedUpgrades")!(machine, []) as {
+    const { wayForward } = checksForEveryHost.find(({ name }) => name === "checkUnattendedUpgrades")!(machine, []) as {
       wayForward: string;
     };
     const [path, content] = await written(mariadb.families);

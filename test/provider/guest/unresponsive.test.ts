@@ -1,6 +1,6 @@
 import { deepEqual } from "node:assert/strict";
 import type { Guest } from "../../../provider/guest/guest";
-import { didReconfigureWithoutRestart } from "../../../provider/guest/unresponsive";
+import { awaitAndLogReconfiguration } from "../../../provider/guest/unresponsive";
 
 describe("the settings of an unresponsive server", () => {
   const took = async (told: Promise<boolean>): Promise<[took: boolean, words: string]> => {
@@ -10,7 +10,7 @@ describe("the settings of an unresponsive server", () => {
         words = line;
       },
     } as Guest;
-    return [await didReconfigureWithoutRestart(guest, told), words];
+    return [await awaitAndLogReconfiguration(guest, told), words];
   };
 
   it("count as applied only if the server accepted them, and otherwise need a restart", async () => {

@@ -1,5 +1,5 @@
 import { deepEqual } from "node:assert/strict";
-import { oncePerStepHandler } from "../../../provider/member/runContext";
+import { handlerThatRunsOncePerStep } from "../../../provider/member/runContext";
 import { cluster, member } from "../../support/cluster";
 
 describe("oncePerStepHandler", () => {
@@ -9,7 +9,7 @@ describe("oncePerStepHandler", () => {
       leaving: [member("db-3")],
     };
     const calls: string[][] = [];
-    const step = oncePerStepHandler(async (_, members) => void calls.push(members.map(({ name }) => name)));
+    const step = handlerThatRunsOncePerStep(async (_, members) => void calls.push(members.map(({ name }) => name)));
     const on = ["db-3", "db-2"];
     await Promise.all(on.map((name) => step(db, member(name), { on })));
     deepEqual(calls, [["db-2", "db-3"]]);

@@ -1,6 +1,6 @@
 import { equal, match } from "node:assert/strict";
 import { pickJournaledArguments } from "../../../provider/document/journal";
-import { checkChangeBeforeProvisioning, checkRemovalAfterInterruptedAdd } from "../../../provider/preview/earlyChecks";
+import { checkChangeBeforeProvisioning, checkUnrecordedMemberRemoval } from "../../../provider/preview/earlyChecks";
 import { running } from "../datastores/cassandra/model";
 import { all } from "../datastores/galera/model";
 import { known as orders, news } from "../../support/document";
@@ -125,7 +125,7 @@ describe("a change after an interrupted run", () => {
     const asking = (members: string[]) => ({ cluster: "invoices", members, servers: wanted });
     const [three, five] = [names(1, 2, 3), names(1, 2, 3, 4, 5)];
     const refusal = (attached: string[] | undefined, members: string[]) =>
-      checkRemovalAfterInterruptedAdd(
+      checkUnrecordedMemberRemoval(
         { resource: "invoices", cluster, servers, volumes, attached },
         asking(five),
         asking(members),

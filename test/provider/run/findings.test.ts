@@ -2,8 +2,8 @@ import { deepEqual } from "node:assert/strict";
 import { mock } from "node:test";
 import { hostRequirements } from "../../../provider/datastores/galera/requirements";
 import {
-  allHostChecks,
-  newHostChecks,
+  checksForEveryHost,
+  checksForNewHosts,
   type PreflightCheck,
   type PreflightHost,
   type Severity,
@@ -326,7 +326,7 @@ describe("preflight findings", () => {
     it(name, async () => {
       const observed = await machines(membership);
       const first = observed.find(({ newcomer: is }) => !is) ?? observed[0];
-      for (const demand of [...newHostChecks, ...allHostChecks])
+      for (const demand of [...checksForNewHosts, ...checksForEveryHost])
         if (
           observed.some((each) =>
             demand(
@@ -347,7 +347,7 @@ describe("preflight findings", () => {
 
   it("has a case for every check", () =>
     deepEqual(
-      [...newHostChecks, ...allHostChecks].filter((demand) => !used.has(demand)).map(({ name }) => name),
+      [...checksForNewHosts, ...checksForEveryHost].filter((demand) => !used.has(demand)).map(({ name }) => name),
       [],
     ));
 });

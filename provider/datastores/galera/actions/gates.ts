@@ -20,7 +20,7 @@ export const startTimeoutSeconds = 300;
 /** Seconds allowed for a server to stop, which includes flushing a large buffer pool. systemd has the same limit. */
 export const stopTimeoutSeconds = 930;
 /** Seconds to wait after a stop request before killing a server that has not finished starting. */
-export const abortStartTimeoutSeconds = 30;
+export const secondsBeforeKillingHungStart = 30;
 
 /** Seconds allowed for a started server to begin responding. */
 const responseTimeoutSeconds = 60;

@@ -5,7 +5,7 @@ import { memberNamesOf } from "../../../planning/spec";
 import { setUpAccounts } from "../accounts/secure";
 import { enableAutomaticRecovery } from "../recovery/agent";
 import { moveDataAside } from "../join/moveAside";
-import { dataPath, accountsPendingFlagFile } from "../settings/configuration";
+import { dataPath, accountsNotCreatedFlagFile } from "../settings/configuration";
 import { waitUntilSynced, waitUntilDataIsOnDisk, startTimeoutSeconds, type GaleraContext } from "./gates";
 import { stopAndKeepStopped } from "./hold";
 import { joinMemberToCluster } from "../join/join";
@@ -27,7 +27,7 @@ import { connectToMember, connectToOtherMembers, type GaleraGuest } from "../gue
 const secure: ActionHandler = async (cluster, { name }) => {
   const guest = await connectToMember(cluster, name);
   await setUpAccounts(guest, await otherServingGuests(cluster, name), cluster.passwords);
-  await guest.run(sh`rm -f ${dataPath}/${accountsPendingFlagFile}; sync -f ${dataPath}`);
+  await guest.run(sh`rm -f ${dataPath}/${accountsNotCreatedFlagFile}; sync -f ${dataPath}`);
 };
 
 /**

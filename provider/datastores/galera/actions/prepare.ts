@@ -26,8 +26,8 @@ import { installDatabasePackages } from "../../../member/prepare";
 import { versionToInstall } from "../../../member/versions";
 import type { Step } from "../../../planning/step";
 import type { Member } from "../../../planning/spec";
-import { disableRecoveryIfMembersChange } from "../recovery/agent";
-import { alignDefaultsAcrossVersions } from "../upgrade/versionDefaults";
+import { disableAutoRecoveryOnMemberChange } from "../recovery/agent";
+import { alignDefaultsWithOtherMembers } from "../upgrade/versionDefaults";
 import {
   certificateDirectory,
   dataDirectoryName,
@@ -40,9 +40,9 @@ import {
   recoveredPositionFile,
   runningOptionsFile,
   sha256,
-  stateTransferIndicatorFile,
+  fileRecreatedByStateTransfer,
 } from "../settings/configuration";
-import { unitLinesBlockingEvictedStart, evictionCheckOnStopScript } from "../join/eviction";
+import { unitLinesToKeepEvictedMemberDown, recordEvictionOnStopScript } from "../join/eviction";
 import {
   waitUntilSynced,
   findServingMembers,
@@ -57,12 +57,12 @@ import {
   changedSettings,
   settingsNeedingRestart,
   applyDynamicSettings,
-  optionsAfterLiveChanges,
+  optionsAfterDynamicChanges,
   addInstalledPluginsToOptions,
 } from "../settings/settings";
 import { executeSqlAsRoot, databaseUnitState, wsrepStatusOf } from "../sql";
-import { ensureSettingPrerequisites } from "./settingPrerequisites";
-import { blockStartIfTablesOutdated } from "../upgrade/tables";
+import { prepareFoldersAndTimeZone } from "./settingPrerequisites";
+import { outdatedTablesCheckScript } from "../upgrade/tables";
 import { maxOpenFiles } from "../join/transfer";
 import { systemdUnitAdditions } from "../vendors/perconaUnit";
 import { vendors } from "../vendors/vendor";
@@ -133,19 +133,19 @@ async function addVendorRepository(cluster: GaleraContext, member: Member): Prom
 export async function installSystemdStartChecks(guest: GaleraGuest): Promise<void> {
   const vendor = guest.vendor;
   const { before, after, programs } = systemdUnitAdditions(vendor);
-  await guest.run(sh`mkdir -p ${posix.dirname(blockStartIfTablesOutdated.path)}`);
-  for (const { path, text } of [blockStartIfTablesOutdated, evictionCheckOnStopScript(guest), ...programs])
+  await guest.run(sh`mkdir -p ${posix.dirname(outdatedTablesCheckScript.path)}`);
+  for (const { path, text } of [outdatedTablesCheckScript, recordEvictionOnStopScript(guest), ...programs])
     await guest.write(path, text, { mode: "0755" });
-  const conditions = vendor.upgradesItself ? [] : [`ExecCondition=+${blockStartIfTablesOutdated.path}`];
+  const conditions = vendor.upgradesItself ? [] : [`ExecCondition=+${outdatedTablesCheckScript.path}`];
   await installStartGuard(guest, `${vendor.unit}.service`, {
     server: vendor.server,
     user: "mysql",
     configured: vendor.optionsFile,
     data: dataDirectoryName,
-    transfers: { file: stateTransferIndicatorFile, requestsNewTransfer: stateUuidMissingShellTest },
+    transfers: { file: fileRecreatedByStateTransfer, requestsNewTransfer: stateUuidMissingShellTest },
     before,
     // mariadb-backup, which the server starts for a state transfer, keeps every table's file open.
-    service: [...conditions, ...unitLinesBlockingEvictedStart, `LimitNOFILE=${maxOpenFiles}`, ...after],
+    service: [...conditions, ...unitLinesToKeepEvictedMemberDown, `LimitNOFILE=${maxOpenFiles}`, ...after],
     first: `/bin/sh -c "rm -f ${recoveredPositionFile} ${removedCaChecksumsFile}; mkdir -p /run/datastores; cp ${vendor.optionsFile} ${runningOptionsFile}"`,
   });
 }
@@ -171,7 +171,7 @@ export async function applyConfiguration(
       : true,
   );
   await guest.run(sh`mkdir -p ${certificateDirectory} /etc/cloud/cloud.cfg.d /run/datastores`);
-  await disableRecoveryIfMembersChange(guest, spec, member);
+  await disableAutoRecoveryOnMemberChange(guest, spec, member);
   if (step?.argument === "drop") await recordDroppedAuthorities(guest, cluster);
   const trust = await writeCertificates(
     guest,
@@ -187,8 +187,8 @@ export async function applyConfiguration(
   const { optionsFile } = guest.vendor;
   const before = await readFileOrEmpty(guest, optionsFile);
   const options = renderOptionsFile(spec, member, trust.authority, before);
-  await ensureSettingPrerequisites(guest, before, options, before === "" ? await readPeerOptions(cluster, member) : "");
-  await alignDefaultsAcrossVersions(cluster, member, (await wsrepStatusOf(guest)) !== undefined);
+  await prepareFoldersAndTimeZone(guest, before, options, before === "" ? await readPeerOptions(cluster, member) : "");
+  await alignDefaultsWithOtherMembers(cluster, member, (await wsrepStatusOf(guest)) !== undefined);
   await throwIfOptionsAreInvalid(cluster, guest, before, options);
   const wasApplied = await applyToRunningServer(guest, member, { before, options, ...trust });
   // The options file is written after everything above, so an up-to-date file proves that all of that was done.
@@ -276,7 +276,7 @@ const writeOptions = (guest: GaleraGuest, file: string, text: string): Promise<b
  */
 async function applyRuntimeSettings(guest: GaleraGuest, running: string, options: string): Promise<void> {
   const restartOnlySettings = await settingsNeedingRestart(guest, changedSettings(running, options));
-  await writeOptions(guest, runningOptionsFile, optionsAfterLiveChanges(running, options, restartOnlySettings));
+  await writeOptions(guest, runningOptionsFile, optionsAfterDynamicChanges(running, options, restartOnlySettings));
   await applyDynamicSettings(guest, running, options).catch((error) => {
     if (restartOnlySettings.length === 0)
       throw new Error(

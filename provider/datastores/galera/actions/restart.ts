@@ -1,6 +1,6 @@
 import { TimedOut } from "../../../errors";
 import { recordDataVersionScript } from "../../../guest/guard";
-import { didReconfigureWithoutRestart } from "../../../guest/unresponsive";
+import { awaitAndLogReconfiguration } from "../../../guest/unresponsive";
 import { allMemberNames } from "../../../member/runContext";
 import { runOneMemberAtATime, memoizePerStep } from "../../../member/stepCoordination";
 import { downloadPendingUpgrade } from "../../../member/upgrade";
@@ -28,7 +28,7 @@ import { tryRestoreRootLogin, restartToResetRootLogin } from "../accounts/rootAc
 import { databaseUnitState, wsrepStatusOf } from "../sql";
 import { startWithoutBootstrapScript, startSingleMemberCluster } from "./start";
 import { stopDatabase } from "./stop";
-import { recordTableVersionScript } from "../upgrade/tables";
+import { writeUpgradeInfoScript } from "../upgrade/tables";
 import { connectToMember, type GaleraGuest } from "../guest";
 
 /**
@@ -108,7 +108,7 @@ async function rejoinCluster(
  */
 async function needsNoRestart(cluster: GaleraContext, member: Member): Promise<boolean> {
   const guest = await connectToMember(cluster, member.name);
-  if ((await wsrepStatusOf(guest)) && (await didReconfigureWithoutRestart(guest, applyConfiguration(cluster, member))))
+  if ((await wsrepStatusOf(guest)) && (await awaitAndLogReconfiguration(guest, applyConfiguration(cluster, member))))
     return true;
   return (await databaseUnitState(guest)) !== "active";
 }
@@ -194,7 +194,7 @@ export const rebuildMemberServer: ActionHandler = async (
   }
   if (isMajorUpgrade)
     await guest.run(
-      guest.vendor.upgradesItself ? recordDataVersionScript : `${recordDataVersionScript}\n${recordTableVersionScript}`,
+      guest.vendor.upgradesItself ? recordDataVersionScript : `${recordDataVersionScript}\n${writeUpgradeInfoScript}`,
     );
   await cluster.rebuild!(member);
 };

@@ -156,7 +156,7 @@ async function refuseImmutableChange(guest: GaleraGuest, before: string, options
  * - The setting is already in the member's current options (`before`).
  * - The setting is already in another member's options (`peerOptions`), and the server can start without its folder.
  */
-export async function ensureSettingPrerequisites(
+export async function prepareFoldersAndTimeZone(
   guest: GaleraGuest,
   before: string,
   options: string,

@@ -1,5 +1,5 @@
 import { Refused } from "../../../errors";
-import { allowUnverifiedStartScript, flushStateTransferScriptPath } from "../../../guest/guard";
+import { allowUnverifiedStartScript, stateTransferFlushScriptPath } from "../../../guest/guard";
 import { sh, enableUnitScript } from "../../../guest/shell";
 import { isUnitConfirmedStopped } from "../../../guest/unit";
 import { observeDataVolume, writeVolumeMarker, clearMemberStoppedMark } from "../../../guest/volume";
@@ -10,12 +10,12 @@ import {
   memberEvictedFlagFile,
   stateUuidMissingShellTest,
   recoveredPositionFile,
-  accountsPendingFlagFile,
+  accountsNotCreatedFlagFile,
 } from "../settings/configuration";
 import { waitUntilSynced, startTimeoutSeconds, type GaleraContext } from "./gates";
 import { initializeDataScript as makeData } from "../settings/initialization";
 import type { ActionHandler } from "./prepare";
-import { bootstrapSystemdUnitName, closeBootstrapVoteScript, cancelOngoingAutoRecovery } from "../recovery/promise";
+import { bootstrapSystemdUnitName, clearBootstrapVoteScript, cancelOngoingAutoRecovery } from "../recovery/promise";
 import { databaseUnitState } from "../sql";
 import { upgradeTablesOffline } from "../upgrade/tables";
 import { connectToMember, type GaleraGuest } from "../guest";
@@ -33,9 +33,9 @@ if [ ! -e ${dataPath} ]; then
   rm -rf ${newDataPath}`,
     makeData(guest, newDataPath),
     sh`
-  touch ${newDataPath}/${accountsPendingFlagFile}; sync -f ${newDataPath}; mv -T ${newDataPath} ${dataPath}
+  touch ${newDataPath}/${accountsNotCreatedFlagFile}; sync -f ${newDataPath}; mv -T ${newDataPath} ${dataPath}
 fi
-${flushStateTransferScriptPath}`,
+${stateTransferFlushScriptPath}`,
   ].join("");
 
 const requireDataScript = sh`
@@ -48,7 +48,7 @@ const requireDataScript = sh`
  * After such a crash, the data may include the DDL statement although the recovered seqno does not. An incremental
  * transfer (IST) would miss that statement, so the script deletes the gcache to force full state transfers.
  */
-export const restoreStateUuidScript = `if [ ! -e ${dataPath}/${accountsPendingFlagFile} ] && ${stateUuidMissingShellTest}; then
+export const restoreStateUuidScript = `if [ ! -e ${dataPath}/${accountsNotCreatedFlagFile} ] && ${stateUuidMissingShellTest}; then
   history=$(grep -oE '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}:[0-9]+' ${recoveredPositionFile} | tail -n 1 | cut -d : -f 1) || { echo "nobody tells to which history these data belong" >&2; exit 1; }
   printf '# GALERA saved state\\nversion: 2.1\\nuuid:    %s\\nseqno:   -1\\nsafe_to_bootstrap: 1\\n' "$history" >${dataPath}/grastate.dat
   chown mysql:mysql ${dataPath}/grastate.dat
@@ -77,7 +77,7 @@ timeout ${startTimeoutSeconds} systemd-run --quiet --collect --wait --unit=${boo
 /** Returns a script that starts a member normally, so that it joins an existing cluster and never bootstraps one. */
 export function startWithoutBootstrapScript(guest: GaleraGuest): string {
   const { unit } = guest.vendor;
-  return `${allowUnverifiedStartScript}\n${closeBootstrapVoteScript}\nsystemctl reset-failed ${unit} 2>/dev/null || true; systemctl start --no-block ${unit}`;
+  return `${allowUnverifiedStartScript}\n${clearBootstrapVoteScript}\nsystemctl reset-failed ${unit} 2>/dev/null || true; systemctl start --no-block ${unit}`;
 }
 
 /** Starts a new cluster. */

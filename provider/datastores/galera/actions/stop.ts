@@ -2,7 +2,7 @@ import { TimedOut } from "../../../errors";
 import { waitUntil } from "../../../waiting";
 import { isUnitConfirmedStopped } from "../../../guest/unit";
 import { recordEvictionScript } from "../join/eviction";
-import { abortStartTimeoutSeconds, stopTimeoutSeconds } from "./gates";
+import { secondsBeforeKillingHungStart, stopTimeoutSeconds } from "./gates";
 import type { ActionHandler } from "./prepare";
 import { hasDatabaseStarted, databaseUnitState, wsrepStatusOf } from "../sql";
 import { connectToMember, type GaleraGuest } from "../guest";
@@ -15,7 +15,7 @@ export const stopDatabase: ActionHandler = async (cluster, { name }) => {
   if ((await wsrepStatusOf(guest))?.local_state_comment === "Inconsistent") await guest.run(recordEvictionScript);
   await guest.run(`systemctl stop --no-block ${guest.vendor.unit}`);
   try {
-    await waitUntilStopped(guest, abortStartTimeoutSeconds);
+    await waitUntilStopped(guest, secondsBeforeKillingHungStart);
   } catch (error) {
     if (!(error instanceof TimedOut)) throw error;
     await killUnlessStarted(guest);
@@ -36,7 +36,7 @@ const waitUntilStopped = (guest: GaleraGuest, seconds: number): Promise<void> =>
 async function killUnlessStarted(guest: GaleraGuest): Promise<void> {
   if (await hasDatabaseStarted(guest)) return;
   guest.log(
-    `killing ${guest.vendor.title}, because it was asked to stop while starting and has hung for ${abortStartTimeoutSeconds} s`,
+    `killing ${guest.vendor.title}, because it was asked to stop while starting and has hung for ${secondsBeforeKillingHungStart} s`,
   );
   await guest.run(`systemctl kill --signal=KILL ${guest.vendor.unit}`);
 }

@@ -15,7 +15,7 @@ export const printIfEvictedScript = sh`[ ! -e ${markerFile} ] || echo differs`;
  * it stops the server, because only a running server reports an eviction. The query has a timeout, because a hung
  * server never responds.
  */
-export const evictionCheckOnStopScript = (guest: GaleraGuest): { path: string; text: string } => ({
+export const recordEvictionOnStopScript = (guest: GaleraGuest): { path: string; text: string } => ({
   path: scriptPath,
   text: `#!/bin/sh
 timeout 10 ${guest.vendor.client} --connect-timeout=2 --batch --execute="SHOW GLOBAL STATUS LIKE 'wsrep_local_state_comment'" | grep -q Inconsistent || exit 0
@@ -29,7 +29,7 @@ ${recordEvictionScript}
  * Starting it would trigger a full state transfer, which overwrites what may be the only copy of some rows. `pulumi up`
  * moves the data aside before it starts such a member.
  */
-export const unitLinesBlockingEvictedStart = [
+export const unitLinesToKeepEvictedMemberDown = [
   `ExecCondition=+/bin/sh -c '[ ! -e ${markerFile} ] || { echo "not started: the others excluded it, and its rows may be the only copy: the next pulumi up keeps them and starts it"; exit 1; }'`,
   `ExecStop=-+${scriptPath}`,
 ];

@@ -1,6 +1,6 @@
 import { CommandFailed, errorMessage, Refused } from "../../../errors";
 import { parseMajorVersion, readInstalledVersion } from "../../../guest/packages";
-import { isOlderVersion, recreateMemberAdvice } from "../../../planning/versions";
+import { isOlderVersion, adviceOnRecreatingMember } from "../../../planning/versions";
 import type { Member } from "../../../planning/spec";
 import type { GaleraContext } from "../actions/gates";
 import { isNonZeroUuid, type Status } from "../status";
@@ -188,7 +188,7 @@ export async function findEligibleDonors(
     throw new Refused(
       "cannot do a full state transfer between different major versions",
       `${name} has version ${joinerVersion}, the other members have ${[...new Set(versions)].join(", ")}, and their caches lack the writes that it missed`,
-      `revert \`version\` and \`image\`, and run \`pulumi up\` to rejoin the member with its previous version. If that run refuses to downgrade the member because version ${joinerVersion} has already opened its data, ${recreateMemberAdvice}`,
+      `revert \`version\` and \`image\`, and run \`pulumi up\` to rejoin the member with its previous version. If that run refuses to downgrade the member because version ${joinerVersion} has already opened its data, ${adviceOnRecreatingMember}`,
     );
   return sameVersion;
 }

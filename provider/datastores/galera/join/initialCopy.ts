@@ -1,6 +1,6 @@
 import { CommandFailed, errorMessage } from "../../../errors";
-import { flushStateTransferScriptPath } from "../../../guest/guard";
-import { volumeHasHadDataCondition } from "../../../guest/volume";
+import { stateTransferFlushScriptPath } from "../../../guest/guard";
+import { volumeHadDataShellCondition } from "../../../guest/volume";
 import { dataPath as data } from "../settings/configuration";
 import type { GaleraGuest } from "../guest";
 
@@ -8,7 +8,7 @@ import type { GaleraGuest } from "../guest";
 const maxCopyMiB = 128;
 
 /** A shell command that prints `yes` if the member has no data and never had any. */
-const printIfEmptyScript = `if [ -z "$(ls -A ${data} 2>/dev/null)" ] && ! ${volumeHasHadDataCondition}; then echo yes; fi`;
+const printIfEmptyScript = `if [ -z "$(ls -A ${data} 2>/dev/null)" ] && ! ${volumeHadDataShellCondition}; then echo yes; fi`;
 
 /**
  * A shell command that appends the `*_upgrade_info` file to the backup stream. Without that file, Debian would upgrade
@@ -23,7 +23,7 @@ const streamVersionFile = `find ${data} -maxdepth 1 -name '*_upgrade_info' -prin
  * - The data is larger than `maxCopyMiB`.
  * - The binary log or `wsrep_gtid_mode` is on, because the backup lacks the GTID state.
  */
-const backupScript = `! ${volumeHasHadDataCondition} || exit 0
+const backupScript = `! ${volumeHadDataShellCondition} || exit 0
 size=$(du -sm --apparent-size --exclude='ib_logfile*' --exclude='ibtmp*' --exclude='galera.cache' --exclude='gcache.page.*' ${data} | cut -f 1)
 [ "$size" -le ${maxCopyMiB} ] || exit 0
 [ "$(mariadb --batch --skip-column-names -e 'SELECT @@log_bin + @@wsrep_gtid_mode')" = 0 ] || exit 0
@@ -42,7 +42,7 @@ set -- "$new"/*_galera_info; position=$(cut -d ' ' -f 1 "$1")
 printf '# GALERA saved state\\nversion: 2.1\\nuuid:    %s\\nseqno:   %s\\nsafe_to_bootstrap: 0\\n' "\${position%:*}" "\${position##*:}" >"$new/grastate.dat"
 rm -f "$new"/{log,backup-my.cnf,*_galera_info*,xtrabackup_*,mariadb_backup_*}
 sync -f "$new"; mv -T "$new" ${data}
-${flushStateTransferScriptPath}`;
+${stateTransferFlushScriptPath}`;
 
 /**
  * Speeds up the creation of a cluster by copying a running member's data to an empty member. When the empty member then

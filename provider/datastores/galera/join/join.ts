@@ -1,5 +1,5 @@
 import { Refused } from "../../../errors";
-import { allowUnverifiedStartScript, stateTransferFlushedCondition } from "../../../guest/guard";
+import { allowUnverifiedStartScript, transferFlushedShellCondition } from "../../../guest/guard";
 import { sh, enableUnitScript } from "../../../guest/shell";
 import { isUnitConfirmedStopped } from "../../../guest/unit";
 import { observeDataVolume, writeVolumeMarker, mountPoint } from "../../../guest/volume";
@@ -7,7 +7,7 @@ import { allMemberNames } from "../../../member/runContext";
 import { refuseIfVersionDiffersFromCluster } from "../../../member/versions";
 import type { Member } from "../../../planning/spec";
 import { hasUnreadableData, moveDataAside, moveUnreadableDataAside } from "./moveAside";
-import { dataPath as data, serverPackagesOf, stateTransferIndicatorFile } from "../settings/configuration";
+import { dataPath as data, serverPackagesOf, fileRecreatedByStateTransfer } from "../settings/configuration";
 import { copyDataToNewMember } from "./initialCopy";
 import { chooseDonors } from "./donors";
 import { printIfEvictedScript } from "./eviction";
@@ -15,14 +15,14 @@ import { waitUntilSynced, waitUntilDataIsOnDisk, findServingMembers, type Galera
 import { findEligibleDonors } from "./incremental";
 import { observeMemberStatus } from "../observe";
 import type { ActionHandler } from "../actions/prepare";
-import { closeBootstrapVoteScript } from "../recovery/promise";
+import { clearBootstrapVoteScript } from "../recovery/promise";
 import { shortenWsrepClusterName } from "../actions/shortenGroupName";
 import { checkNoMemberHasNewerWrites } from "../rules";
 import type { Status } from "../status";
 import { databaseUnitState } from "../sql";
 import { clearBootstrapFlagsScript } from "../actions/start";
 import { repairAndSyncSystemTables, upgradeTablesOffline } from "../upgrade/tables";
-import { sstCompleteShellCondition, raiseOpenFileLimit } from "./transfer";
+import { sstCompleteShellTest, raiseOpenFileLimit } from "./transfer";
 import { connectToMember, type GaleraGuest } from "../guest";
 
 /**
@@ -101,7 +101,7 @@ async function refuseIfMemberIsAhead(cluster: GaleraContext, member: Member, oth
 }
 
 /** A shell command that prints `cut` if a power loss left the last state transfer incomplete. */
-const printIfTransferInterrupted = `${sstCompleteShellCondition} || echo cut`;
+const printIfTransferInterrupted = `${sstCompleteShellTest} || echo cut`;
 
 /**
  * Prepares a member's volume so that the member can join the cluster:
@@ -134,7 +134,7 @@ async function prepareVolumeForJoin(cluster: GaleraContext, member: Member, isDo
   return false;
 }
 
-const transferIsComplete = stateTransferFlushedCondition(`${mountPoint}/${stateTransferIndicatorFile}`, mountPoint);
+const transferIsComplete = transferFlushedShellCondition(`${mountPoint}/${fileRecreatedByStateTransfer}`, mountPoint);
 /**
  * Returns a shell command that deletes a stopped member's `grastate.dat` if a power loss interrupted its last state
  * transfer. The data may look complete even so. Deleting the file makes the member request a full state transfer.
@@ -153,7 +153,7 @@ function startScript(guest: GaleraGuest, options: string): string {
   const setting = `MYSQLD_OPTS=${options}`;
   return [
     allowUnverifiedStartScript,
-    closeBootstrapVoteScript,
+    clearBootstrapVoteScript,
     clearBootstrapFlagsScript,
     sh`[ -d ${data} ] || install -d -o mysql -g mysql -m 700 ${data}`,
     discardIncompleteTransferScript(unit),

@@ -1,10 +1,10 @@
-import { stateTransferFlushedCondition } from "../../../guest/guard";
+import { transferFlushedShellCondition } from "../../../guest/guard";
 import { sh } from "../../../guest/shell";
-import { dataPath as data, stateTransferIndicatorFile } from "../settings/configuration";
+import { dataPath as data, fileRecreatedByStateTransfer } from "../settings/configuration";
 import type { GaleraGuest } from "../guest";
 
 /** A shell condition that holds if the last state transfer is completely on disk. `$root` is the volume's root. */
-export const sstCompleteShellCondition = stateTransferFlushedCondition(`$root/${stateTransferIndicatorFile}`, "$root");
+export const sstCompleteShellTest = transferFlushedShellCondition(`$root/${fileRecreatedByStateTransfer}`, "$root");
 
 /** The limit on open files: the kernel's default maximum for a process (fs.nr_open). */
 export const maxOpenFiles = 1_048_576;

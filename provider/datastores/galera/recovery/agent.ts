@@ -4,11 +4,11 @@ import { guestLeaseDirectory } from "../../../guest/guard";
 import { sh } from "../../../guest/shell";
 import { renderTemplate, requireSafeConfigValue } from "../../../member/template";
 import type { Member, ClusterSpec } from "../../../planning/spec";
-import { renderRecoveryAgentScript, agentMemberListPath } from "./agentScript";
+import { renderRecoveryAgentScript, recoveryAgentMemberListPath } from "./agentScript";
 import { certificateDirectory, sha256 } from "../settings/configuration";
 import { recoveryAgentPort } from "../requirements";
 import { agentSettingsFolder, recoveryPausedFlagFile } from "./pause";
-import { closeBootstrapVoteScript } from "./promise";
+import { clearBootstrapVoteScript } from "./promise";
 import type { GaleraGuest } from "../guest";
 
 const agentUnit = "datastores-recovery";
@@ -91,7 +91,7 @@ const agentInstalledCondition = (guest: GaleraGuest, member: Member): string =>
   `${filesMatchCondition(renderRecoveryAgentFiles(guest, member))} && systemctl is-enabled --quiet ${agentUnit} && systemctl is-active --quiet ${agentUnit}`;
 
 const membershipMatchesCondition = (spec: ClusterSpec<unknown>, member: Member): string =>
-  filesMatchCondition([{ path: agentMemberListPath, text: renderMemberListJson(spec, member) }]);
+  filesMatchCondition([{ path: recoveryAgentMemberListPath, text: renderMemberListJson(spec, member) }]);
 
 /**
  * Returns a script that prints `recovery=off` if automatic recovery is off on a member. Recovery is on if the agent is
@@ -106,13 +106,13 @@ export const printRecoveryStatusScript = (guest: GaleraGuest, spec: ClusterSpec<
  * Recovery stays off until `enableAutomaticRecovery` runs, even if the operator reverts the change. A new member may
  * have joined in the meantime and hold the newest data, and an agent with the old list would ignore it.
  */
-export async function disableRecoveryIfMembersChange(
+export async function disableAutoRecoveryOnMemberChange(
   guest: GaleraGuest,
   spec: ClusterSpec<unknown>,
   member: Member,
 ): Promise<void> {
   await guest.run(
-    `[ ! -e ${agentMemberListPath} ] || ${membershipMatchesCondition(spec, member)} || { rm ${agentMemberListPath}; sync -f ${agentSettingsFolder}; }`,
+    `[ ! -e ${recoveryAgentMemberListPath} ] || ${membershipMatchesCondition(spec, member)} || { rm ${recoveryAgentMemberListPath}; sync -f ${agentSettingsFolder}; }`,
   );
 }
 
@@ -125,8 +125,8 @@ export async function enableAutomaticRecovery(
   if ((await guest.probe(printRecoveryStatusScript(guest, spec, member))).trim() !== "recovery=off") return;
   if ((await guest.probe(`${agentInstalledCondition(guest, member)} || echo missing`)) !== "")
     await installAgent(guest, member);
-  await guest.run(`${closeBootstrapVoteScript}\nmkdir -p ${agentSettingsFolder}`);
-  await guest.write(agentMemberListPath, renderMemberListJson(spec, member));
+  await guest.run(`${clearBootstrapVoteScript}\nmkdir -p ${agentSettingsFolder}`);
+  await guest.write(recoveryAgentMemberListPath, renderMemberListJson(spec, member));
   await guest.run(sh`rm -f ${recoveryPausedFlagFile}; sync -f ${agentSettingsFolder}`);
 }
 

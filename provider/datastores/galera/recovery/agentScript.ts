@@ -1,12 +1,12 @@
 import { startGuardScriptPath } from "../../../guest/guard";
 import { volumeMarkerFileName, mountPoint } from "../../../guest/volume";
-import { recoveredPositionFile, stateTransferIndicatorFile } from "../settings/configuration";
-import { startWsrepRecoveryScript, wsrepRecoveryRunningCondition, inspectDataScript } from "./data";
+import { recoveredPositionFile, fileRecreatedByStateTransfer } from "../settings/configuration";
+import { startWsrepRecoveryScript, wsrepRecoveryRunningShellTest, inspectDataScript } from "./data";
 import { printIfEvictedScript } from "../join/eviction";
 import { agentSettingsFolder, recoveryPausedFlagFile } from "./pause";
 import {
   bootstrapSystemdUnitName,
-  closeBootstrapVoteScript,
+  clearBootstrapVoteScript,
   lastBootstrapVoteFile,
   stoppedForRecoveryFlagFile,
   bootstrapVoteFile,
@@ -14,13 +14,13 @@ import {
 } from "./promise";
 import { rootSqlClientCommand } from "../sql";
 import { markSafeToBootstrapScript, clearBootstrapFlagsScript, restoreStateUuidScript } from "../actions/start";
-import { blockStartIfTablesOutdated } from "../upgrade/tables";
+import { outdatedTablesCheckScript } from "../upgrade/tables";
 import type { GaleraGuest } from "../guest";
 
 /**
  * The file that lists the cluster's members for the recovery agent. It is absent while members are added or removed.
  */
-export const agentMemberListPath = `${agentSettingsFolder}/members.json`;
+export const recoveryAgentMemberListPath = `${agentSettingsFolder}/members.json`;
 const stopBeganFile = "/run/datastores/stop-began";
 /**
  * Seconds before the recovery agent kills a starting server that ignores a request to stop. MariaDB ignores SIGTERM
@@ -39,11 +39,11 @@ function observeScript(guest: GaleraGuest): string {
   const { unit, daemon, optionsFile, upgradesItself } = guest.vendor;
   const guards = upgradesItself
     ? startGuardScriptPath
-    : `${startGuardScriptPath} && { [ ! -e ${blockStartIfTablesOutdated.path} ] || ${blockStartIfTablesOutdated.path}; }`;
+    : `${startGuardScriptPath} && { [ ! -e ${outdatedTablesCheckScript.path} ] || ${outdatedTablesCheckScript.path}; }`;
   return `show() { [ ! -e "$2" ] || echo "$1=$(tr '\\n' ' ' <"$2")"; }
 show promise ${bootstrapVoteFile}
 show lastPromise ${lastBootstrapVoteFile}
-show membership ${agentMemberListPath}
+show membership ${recoveryAgentMemberListPath}
 show marker ${mountPoint}/${volumeMarkerFileName}
 show paused ${recoveryPausedFlagFile}
 show parked ${stoppedForRecoveryFlagFile}
@@ -55,14 +55,14 @@ echo "$state"
 if grep -Eqx 'ActiveState=(inactive|failed)' <<<"$state"; then
   # A server outside the unit belongs to a person or to a run, unless it is the one that finds the position.
   process=$(pgrep -x ${daemon} || true)
-  if ${wsrepRecoveryRunningCondition}; then echo replaying=yes; elif [ -n "$process" ]; then echo occupied=yes; fi
+  if ${wsrepRecoveryRunningShellTest}; then echo replaying=yes; elif [ -n "$process" ]; then echo occupied=yes; fi
 else
   status=$(timeout 5 ${rootSqlClientCommand(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'" 2>/dev/null | tr '\\t' = || true)
   echo "$status"
   ! grep -qx wsrep_cluster_status=Primary <<<"$status" || exit 0
   [ -z "$(ss -Hltn 'sport = :4567')" ] || echo listening=yes
   pid=$(sed -n 's/^MainPID=//p' <<<"$state")
-  [ -z "$(find "/proc/$pid/fd" -lname ${mountPoint}/${stateTransferIndicatorFile} 2>/dev/null || true)" ] || echo opened=yes
+  [ -z "$(find "/proc/$pid/fd" -lname ${mountPoint}/${fileRecreatedByStateTransfer} 2>/dev/null || true)" ] || echo opened=yes
 fi
 why=$(${guards}) || echo "guard=$why"
 [ -z "$(${printIfEvictedScript})" ] || echo "guard=the other members excluded it"
@@ -92,7 +92,7 @@ mv ${bootstrapVoteFile}.new ${bootstrapVoteFile}; sync -f ${mountPoint}`;
  * script first clears the agent's vote (see `bootstrapVoteFile`). Without a vote, the agent cannot bootstrap a second
  * time in the same election round, even after a crash.
  */
-const bootstrapScript = (unit: string): string => `${closeBootstrapVoteScript}
+const bootstrapScript = (unit: string): string => `${clearBootstrapVoteScript}
 ${restoreStateUuidScript}
 ${markSafeToBootstrapScript}
 systemctl unset-environment MYSQLD_OPTS
@@ -123,7 +123,7 @@ export function renderRecoveryAgentScript(guest: GaleraGuest): string {
     stop: stopScript(vendor.unit),
     position: startWsrepRecoveryScript(vendor),
     promise: writePromiseScript,
-    release: closeBootstrapVoteScript,
+    release: clearBootstrapVoteScript,
     bootstrap: bootstrapScript(vendor.unit),
     join: joinScript(vendor.unit),
     "may-start": startConditionScript,

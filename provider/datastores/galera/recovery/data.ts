@@ -1,14 +1,14 @@
-import { takeDataOwnershipScriptPath } from "../../../guest/guard";
+import { dataOwnershipScriptPath } from "../../../guest/guard";
 import { sh } from "../../../guest/shell";
 import {
   dataDirectoryName,
   legacyUpgradeInfoFile,
   recoveredPositionFile,
   upgradeInfoFile,
-  accountsPendingFlagFile,
+  accountsNotCreatedFlagFile,
 } from "../settings/configuration";
 import { isNonZeroUuid, type DataDirectoryState } from "../status";
-import { sstCompleteShellCondition } from "../join/transfer";
+import { sstCompleteShellTest } from "../join/transfer";
 import type { Vendor } from "../vendors/vendor";
 
 /** A shell script that prints the state of the data directory on the volume at `$root`, as `key=value` lines. */
@@ -16,14 +16,14 @@ export const inspectDataScript = `
 data=$root/${dataDirectoryName}
 [ ! -e "$data/ibdata1" ] || echo tablespace=yes
 echo "tables=$(cat "$data/${upgradeInfoFile}" 2>/dev/null || cat "$data/${legacyUpgradeInfoFile}" 2>/dev/null || true)"
-[ ! -e "$data/${accountsPendingFlagFile}" ] || echo fresh=yes
+[ ! -e "$data/${accountsNotCreatedFlagFile}" ] || echo fresh=yes
 [ ! -e "$data/sst_in_progress" ] && [ ! -e "$data/.sst" ] || echo transfer=yes
-${sstCompleteShellCondition} || echo cut=yes
+${sstCompleteShellTest} || echo cut=yes
 [ ! -s "$data/grastate.dat" ] || sed -n 's/^\\(uuid\\|seqno\\|safe_to_bootstrap\\): */\\1=/p' "$data/grastate.dat"`;
 
 export const wsrepRecoveryUnitName = "datastores-position";
 /** A shell condition that is true while wsrep recovery runs. Its oneshot unit is `activating` during that time. */
-export const wsrepRecoveryRunningCondition = `[[ $(systemctl is-active ${wsrepRecoveryUnitName} || true) = activ* ]]`;
+export const wsrepRecoveryRunningShellTest = `[[ $(systemctl is-active ${wsrepRecoveryUnitName} || true) = activ* ]]`;
 
 /**
  * Returns a script that starts wsrep recovery in a systemd unit. The unit writes the data's state UUID and seqno to
@@ -31,11 +31,11 @@ export const wsrepRecoveryRunningCondition = `[[ $(systemctl is-active ${wsrepRe
  */
 export function startWsrepRecoveryScript({ optionsFile, recover: recoverCommand }: Vendor): string {
   const [unit, resultFile] = [wsrepRecoveryUnitName, recoveredPositionFile];
-  const recoverScript = `[ ! -e ${takeDataOwnershipScriptPath} ] || ${takeDataOwnershipScriptPath} >&2 || exit; ${recoverCommand} >${resultFile}.log 2>&1; cat ${resultFile}.log >&2; grep 'Recovered position' ${resultFile}.log >${resultFile}.new; mv ${resultFile}.new ${resultFile}`;
+  const recoverScript = `[ ! -e ${dataOwnershipScriptPath} ] || ${dataOwnershipScriptPath} >&2 || exit; ${recoverCommand} >${resultFile}.log 2>&1; cat ${resultFile}.log >&2; grep 'Recovered position' ${resultFile}.log >${resultFile}.new; mv ${resultFile}.new ${resultFile}`;
   const startCommand = sh`systemd-run --quiet --collect --no-block --unit=${unit} --service-type=oneshot /bin/bash -c ${recoverScript}`;
   return `[ -e ${optionsFile} ] || exit 0; mkdir -p /run/datastores
 [ ! -s ${resultFile} ] || exit 0
-${wsrepRecoveryRunningCondition} || ${startCommand} || ${wsrepRecoveryRunningCondition}`;
+${wsrepRecoveryRunningShellTest} || ${startCommand} || ${wsrepRecoveryRunningShellTest}`;
 }
 
 const unknownUuid = "00000000-0000-0000-0000-000000000000";

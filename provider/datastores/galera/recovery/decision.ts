@@ -1,7 +1,7 @@
 import { Refused } from "../../../errors";
 import type { RecoveryDecision } from "../../../planning/spec";
 import { memberNamesWhere } from "../../../member/status";
-import { hashMemberDataStates, memberDataFingerprint } from "./evidence";
+import { hashDataStateOfAllMembers, memberDataFingerprint } from "./evidence";
 import {
   describeMembers,
   isNonZeroUuid,
@@ -41,13 +41,13 @@ function forcedRecoveryInstructions(statuses: Statuses): string {
     .sort(([, a], [, b]) => seqnoOf(b) - seqnoOf(a))
     .map(([name]) => name);
   if (first === undefined) return "";
-  const argument = `\`recovery: { from: ${JSON.stringify(first)}, evidence: "${hashMemberDataStates(statuses)}" }\``;
+  const argument = `\`recovery: { from: ${JSON.stringify(first)}, evidence: "${hashDataStateOfAllMembers(statuses)}" }\``;
   const alternatives = others.length > 0 ? ` (\`from\` can be ${[first, ...others].join(" or ")})` : "";
   return `. Or force a recovery from one member's data with ${argument}${alternatives}. Diverging data on the other members is moved aside and kept on their volumes`;
 }
 
 /** Returns a refusal that the operator can override with the `recovery` argument, including instructions for that. */
-export const errorSuggestingForcedRecovery = (rule: string, statuses: Statuses, wayForward: string): Refused =>
+export const refusalSuggestingForcedRecovery = (rule: string, statuses: Statuses, wayForward: string): Refused =>
   new Refused(rule, describeMembers(statuses), `${wayForward}${forcedRecoveryInstructions(statuses)}`);
 
 /** The operator's choice of the member from whose data a stopped cluster restarts. */
@@ -66,7 +66,7 @@ export function resolveForcedRecovery(
   { from, evidence: givenEvidence }: RecoveryDecision,
   statuses: Statuses,
 ): ForcedRecovery | undefined {
-  const currentEvidence = hashMemberDataStates(statuses);
+  const currentEvidence = hashDataStateOfAllMembers(statuses);
   const chosenStatus = statuses.find(([name]) => name === from)?.[1];
   if (!chosenStatus)
     throw new Refused(
@@ -142,7 +142,7 @@ function mayHaveDivergingData(chosen: Status, status: Status): boolean {
  * A forced recovery records the abandoned data on the volume of the member that it bootstraps, so that an interrupted
  * run can resume. `origin` lists the members whose volumes may have that record.
  */
-export const wasDataGivenUpInForcedRecovery = (origin: Statuses, name: string, status: Status): boolean =>
+export const wasDataAbandonedByOperator = (origin: Statuses, name: string, status: Status): boolean =>
   status.is === "down" &&
   origin.some(
     ([, originStatus]) =>

@@ -18,7 +18,7 @@ export function memberDataFingerprint(status: Status): string {
  * Returns a 12-digit hash of the state of all members' data, regardless of member order. To force a recovery, the
  * operator passes this hash as `recovery.evidence`. A mismatch shows that the data changed after the decision.
  */
-export function hashMemberDataStates(statuses: Statuses): string {
+export function hashDataStateOfAllMembers(statuses: Statuses): string {
   const table = statuses
     .map(([name, status]) => [name, memberDataFingerprint(status)] as const)
     .sort(([a], [b]) => (a < b ? -1 : 1));

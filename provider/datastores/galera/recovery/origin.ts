@@ -1,6 +1,6 @@
 import type { Refused } from "../../../errors";
 import type { RecoveryDecision } from "../../../planning/spec";
-import { resolveForcedRecovery, errorSuggestingForcedRecovery, type ForcedRecovery } from "./decision";
+import { resolveForcedRecovery, refusalSuggestingForcedRecovery, type ForcedRecovery } from "./decision";
 import { volumeMarkerFile, moveDataAsideInstructions } from "../rules";
 import {
   isNonZeroUuid,
@@ -28,16 +28,19 @@ type MemberWithData = { name: string } & GaleraHostStatus & Exclude<DataDirector
  * Returns the action that starts a stopped cluster: `recover` for an existing cluster, or `bootstrap` for a new one. A
  * cluster whose creation was interrupted still counts as new.
  */
-export const chooseBootstrapOrRecover = (statuses: Statuses): "bootstrap" | "recover" =>
+export const chooseClusterStartAction = (statuses: Statuses): "bootstrap" | "recover" =>
   statuses.some(([, status]) => "hasHadData" in status && status.hasHadData) ? "recover" : "bootstrap";
 
 /**
  * Returns how to start the cluster from the member that the operator named in the `recovery` argument. Throws if the
  * members' data has changed since the operator made that choice.
  */
-export function resolveForcedBootstrap(recovery: RecoveryDecision, statuses: Statuses): ClusterStartChoice | undefined {
+export function chooseForcedClusterStart(
+  recovery: RecoveryDecision,
+  statuses: Statuses,
+): ClusterStartChoice | undefined {
   const choice = resolveForcedRecovery(recovery, statuses);
-  return choice && { do: chooseBootstrapOrRecover(statuses), ...choice };
+  return choice && { do: chooseClusterStartAction(statuses), ...choice };
 }
 
 /**
@@ -71,14 +74,14 @@ export function chooseBootstrapMember(statuses: Statuses): ClusterStartChoice | 
     (member) => member.seqno > newest.seqno && (member.is === "partial" || member.uuid === newest.uuid),
   );
   if (newer.length > 0) throw newestDataUnusableRefusal(newer, statuses);
-  return { do: chooseBootstrapOrRecover(statuses), on: newest.name };
+  return { do: chooseClusterStartAction(statuses), on: newest.name };
 }
 
 function noCompleteDataRefusal(membersWithData: MemberWithData[], statuses: Statuses): Refused {
   const wayForward =
     "attach a volume with complete data to a member, such as one restored from a backup. If you copy the data there yourself, run `sudo /usr/local/lib/datastores/settle` to mark it as complete, even without a grastate.dat";
   const startEmptyAdvice = `. These members were never part of a verified cluster. To start without their data, do this on each: ${moveDataAsideInstructions}`;
-  return errorSuggestingForcedRecovery(
+  return refusalSuggestingForcedRecovery(
     "cannot start the cluster, because no remaining member has complete data",
     statuses,
     membersWithData.some(({ hasHadData }) => hasHadData) ? wayForward : wayForward + startEmptyAdvice,
@@ -105,13 +108,13 @@ function membersWithUnknownPosition(membersWithData: MemberWithData[], candidate
 /** Refuses if the members have different state UUIDs, or if several members have `safe_to_bootstrap` set. */
 function checkNoConflict(candidates: MemberWithData[], statuses: Statuses): Refused | undefined {
   if (new Set(candidates.map(({ uuid }) => uuid).filter(isNonZeroUuid)).size > 1)
-    return errorSuggestingForcedRecovery(
+    return refusalSuggestingForcedRecovery(
       "cannot start the cluster, because its members have different cluster state UUIDs",
       statuses,
       `decide which data to keep. On each member with a different UUID, ${moveDataAsideInstructions}`,
     );
   if (candidates.filter(({ safeToBootstrap }) => safeToBootstrap).length > 1)
-    return errorSuggestingForcedRecovery(
+    return refusalSuggestingForcedRecovery(
       "cannot start the cluster, because more than one member is marked safe to bootstrap",
       statuses,
       `each of these members ran alone, so decide which one's data to keep. On each of the others, ${moveDataAsideInstructions}`,
@@ -122,7 +125,7 @@ function checkNoConflict(candidates: MemberWithData[], statuses: Statuses): Refu
 function checkPositionsKnown(unpositioned: MemberWithData[], statuses: Statuses): Refused | undefined {
   if (unpositioned.length === 0) return undefined;
   const names = unpositioned.map(({ name }) => name).join(", ");
-  return errorSuggestingForcedRecovery(
+  return refusalSuggestingForcedRecovery(
     "cannot find the newest data while a member's Galera seqno is unknown",
     statuses,
     `run \`journalctl -u datastores-position\` on ${names} to see why the database cannot recover its seqno, and fix the cause. To continue without that data, do this on ${names}: ${moveDataAsideInstructions}`,
@@ -147,7 +150,7 @@ function newestDataUnusableRefusal(newer: MemberWithData[], statuses: Statuses):
   const leftMemberAdvice = newer.every(canBootstrapFrom)
     ? `To start from that data although its member was removed, set left to false in ${volumeMarkerFile} on that member. `
     : "";
-  return errorSuggestingForcedRecovery(
+  return refusalSuggestingForcedRecovery(
     "cannot start the cluster, because the newest data is incomplete or is on a member that was removed",
     statuses,
     `find out why the data on ${names} is newer. ${leftMemberAdvice}To continue without that data, do this on ${names}: ${moveDataAsideInstructions}`,

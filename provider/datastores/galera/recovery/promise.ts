@@ -28,7 +28,7 @@ export const bootstrapSystemdUnitName = "datastores-bootstrap";
  * The script deletes gvwstate.dat first. With that file, the member could restore the old primary component while
  * another member bootstraps a new one, which would split the cluster.
  */
-export const closeBootstrapVoteScript = sh`if [ -e ${bootstrapVoteFile} ]; then
+export const clearBootstrapVoteScript = sh`if [ -e ${bootstrapVoteFile} ]; then
   mkdir -p /run/datastores; touch ${stoppedForRecoveryFlagFile}
   rm -f ${gvwstateFilePath}; sync -f ${mountPoint}
   mv ${bootstrapVoteFile} ${lastBootstrapVoteFile}; sync -f ${mountPoint}
@@ -47,5 +47,5 @@ const failIfBootstrappingScript = sh`! systemctl is-active --quiet ${bootstrapSy
  */
 export async function cancelOngoingAutoRecovery(cluster: GaleraContext): Promise<void> {
   for (const name of allMemberNames(cluster))
-    await (await connectToMember(cluster, name)).run(`${failIfBootstrappingScript}\n${closeBootstrapVoteScript}`);
+    await (await connectToMember(cluster, name)).run(`${failIfBootstrappingScript}\n${clearBootstrapVoteScript}`);
 }

@@ -2,7 +2,7 @@ import { parseUpstreamVersion, readInstalledVersion } from "../../../guest/packa
 import { isUnitDown } from "../../../guest/unit";
 import type { Member } from "../../../planning/spec";
 import type { RunContext } from "../../../member/runContext";
-import { statusRowIfKeptStopped } from "../../../member/report";
+import { statusRowIfStoppedOnPurpose } from "../../../member/report";
 import type { MemberStatusRow } from "../../datastore";
 import { findSlowWrite, describeSlowWrite, type SlowWrite } from "./slowWrites";
 import { findUnreplicatedTables } from "./unreplicatedTables";
@@ -71,7 +71,11 @@ export async function reportMemberStatus(cluster: RunContext<Options>, { name }:
       ),
       guest,
     );
-  const held = await statusRowIfKeptStopped(guest, { unit: state, server: guest.vendor.title, wanted: spec.state });
+  const held = await statusRowIfStoppedOnPurpose(guest, {
+    unit: state,
+    server: guest.vendor.title,
+    wanted: spec.state,
+  });
   return {
     ...(held ?? (await reportUnresponsiveServer(guest, state, why))),
     version: parseUpstreamVersion(await readInstalledVersion(guest, guest.vendor.server)),

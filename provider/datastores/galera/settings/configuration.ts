@@ -4,9 +4,9 @@ import { trustBundleOf } from "../../../security/bundle";
 import { mountPoint } from "../../../guest/volume";
 import type { CertificateAuthority } from "../../../document/inputs";
 import { escapeMariadbValue, renderTemplate, requireSafeConfigValue } from "../../../member/template";
-import type { ServerPackages } from "../../../member/upgrade";
+import type { UpgradablePackages } from "../../../member/upgrade";
 import type { Member, ClusterSpec } from "../../../planning/spec";
-import { galeraGroupName, mayKeepLongGroupName } from "./groupName";
+import { galeraGroupName, mayKeepLongGaleraGroupName } from "./groupName";
 import type { Options } from "../options";
 import { splitProviderOptions } from "./providerOptions";
 import { verbatimOptionLine, formatSettingLine } from "./spelling";
@@ -14,7 +14,7 @@ import { vendors, type Vendor } from "../vendors/vendor";
 import type { GaleraGuest } from "../guest";
 
 /** Returns the package names and the unit of a guest's database server. */
-export function serverPackagesOf(guest: GaleraGuest): ServerPackages {
+export function serverPackagesOf(guest: GaleraGuest): UpgradablePackages {
   const { server, title, families, unit } = guest.vendor;
   return { server: { name: server, title }, families, unit: `${unit}.service` };
 }
@@ -35,7 +35,7 @@ export function packagesForVersion({ packages, families }: Vendor, version: stri
 export const dataDirectoryName = "mysql";
 export const dataPath = `${mountPoint}/${dataDirectoryName}`;
 /** A file in the data directory that exists until the administrator account of a new cluster has been created. */
-export const accountsPendingFlagFile = "unsecured";
+export const accountsNotCreatedFlagFile = "unsecured";
 /**
  * A file in the data directory that records that Galera evicted the member as inconsistent. The member's data may hold
  * the only copy of some rows.
@@ -45,7 +45,7 @@ export const memberEvictedFlagFile = "differs-from-others";
  * A file that every full state transfer recreates. The start checks use it to tell whether the member has received a
  * transfer that is not yet flushed to disk. The path is relative to the volume's root.
  */
-export const stateTransferIndicatorFile = `${dataDirectoryName}/ibdata1`;
+export const fileRecreatedByStateTransfer = `${dataDirectoryName}/ibdata1`;
 /** The file in which `mariadb-upgrade` records the version of the system tables. */
 export const upgradeInfoFile = "mariadb_upgrade_info";
 /** The name of `mariadb_upgrade_info` before MariaDB 11.0. */
@@ -95,7 +95,7 @@ export function renderOptionsFile(
   const { settings, parts } = splitProviderOptions(options.configuration);
   const currentLines = new Set(currentText.split("\n"));
   const keepsGroup =
-    mayKeepLongGroupName(spec) && currentLines.has(verbatimOptionLine("wsrep_cluster_name", owner.cluster));
+    mayKeepLongGaleraGroupName(spec) && currentLines.has(verbatimOptionLine("wsrep_cluster_name", owner.cluster));
   const provider = [
     options.gcacheSize && `gcache.size=${options.gcacheSize}`,
     ...parts.map(([key, value]) => `${key}=${value}`),

@@ -15,5 +15,5 @@ export function galeraGroupName(cluster: string): string {
  * Checks whether a cluster may keep a Galera group name that exceeds 32 bytes, as earlier releases wrote it. Only a
  * single-member cluster may, because no second member can join such a group.
  */
-export const mayKeepLongGroupName = ({ members, owner }: ClusterSpec<unknown>): boolean =>
+export const mayKeepLongGaleraGroupName = ({ members, owner }: ClusterSpec<unknown>): boolean =>
   members.length === 1 && galeraGroupName(owner.cluster) !== owner.cluster;

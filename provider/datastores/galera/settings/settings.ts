@@ -102,7 +102,7 @@ const variableName = (key: string): string =>
  * Returns the options that a server runs with after a change is applied without a restart. Dynamic settings take their
  * new values from `options`. The `staticSettings` keep their old values from `running`.
  */
-export function optionsAfterLiveChanges(running: string, options: string, staticSettings: string[]): string {
+export function optionsAfterDynamicChanges(running: string, options: string, staticSettings: string[]): string {
   const [before, after] = [parseSettings(running), parseSettings(options)];
   for (const key of staticSettings) {
     const previous = before.get(key);
@@ -218,7 +218,7 @@ function setStatement({ key, type, value }: RequestedSetting): string {
  * server expands items such as `sql_mode=ANSI`.
  */
 function hasRequestedValue({ type, value }: RequestedSetting, actual: string | undefined): boolean {
-  if (actual === undefined || value === noDefaultValueText) return true;
+  if (actual === undefined || value === emptyValuePlaceholder) return true;
   if (type === "BOOLEAN") return /^(1|ON|TRUE)$/i.test(actual) === /^(1|ON|TRUE)$/i.test(value);
   if (type === "SET" || type === "FLAGSET") {
     const actualItems = actual.toLowerCase().split(",");
@@ -242,13 +242,13 @@ async function valuesAtNextStart(
     .map((key): [string, string] => [key, given.get(key)?.replace(/^.* = /, "") ?? providerOptionDefault(key)]);
   const variables = settings.filter((key) => !isProviderOption(key));
   if (variables.length === 0) return new Map(parts);
-  const next = await queryStartupValues(
+  const next = await queryVariablesAtNextStart(
     guest,
-    runMysqldWithOptionsScript(guest),
+    mysqldDryRunScript(guest),
     variables,
     await addInstalledPluginsToOptions(guest, options),
   );
-  if (next.get("default_time_zone") === noDefaultValueText) next.set("default_time_zone", "SYSTEM");
+  if (next.get("default_time_zone") === emptyValuePlaceholder) next.set("default_time_zone", "SYSTEM");
   return new Map([...parts, ...next]);
 }
 
@@ -259,7 +259,7 @@ async function valuesAtNextStart(
  * `server` is a shell command that runs mysqld, to which this function appends `--help --verbose`. `input` is that
  * command's standard input.
  */
-export async function queryStartupValues(
+export async function queryVariablesAtNextStart(
   guest: GaleraGuest,
   server: string,
   variables: string[],
@@ -314,7 +314,7 @@ export async function addInstalledPluginsToOptions(guest: GaleraGuest, options: 
  * - If a server is already running, the script uses a temporary data directory, because a second server would report
  * the open tables as corrupt.
  */
-export function runMysqldWithOptionsScript(guest: GaleraGuest): string {
+export function mysqldDryRunScript(guest: GaleraGuest): string {
   const { daemon, optionsFile } = guest.vendor;
   return `folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT; cat >"$folder/options"; chown -R mysql "$folder"
 server() {
@@ -329,10 +329,10 @@ server`;
 }
 
 /** The text that the server prints for a variable without a value. */
-export const noDefaultValueText = "(No default value)";
+export const emptyValuePlaceholder = "(No default value)";
 
 /** Formats a value for a `SET` statement. */
 function sqlLiteral(type: string, value: string): string {
-  if (value === noDefaultValueText) return "DEFAULT";
+  if (value === emptyValuePlaceholder) return "DEFAULT";
   return ["VARCHAR", "ENUM", "SET", "FLAGSET"].includes(type) ? quoteSqlString(value) : value;
 }

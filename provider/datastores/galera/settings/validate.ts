@@ -1,4 +1,4 @@
-import { runMysqldWithOptionsScript, addInstalledPluginsToOptions } from "./settings";
+import { mysqldDryRunScript, addInstalledPluginsToOptions } from "./settings";
 import type { GaleraGuest } from "../guest";
 
 /**
@@ -12,7 +12,7 @@ export async function validateOptionsOnServer(guest: GaleraGuest, text: string):
   const validate = async (options: string) =>
     parseValidationOutput(
       await guest.probe(
-        `${runMysqldWithOptionsScript(guest)} ${guest.vendor.validate} 2>&1 >/dev/null || echo "exit status $?"`,
+        `${mysqldDryRunScript(guest)} ${guest.vendor.validate} 2>&1 >/dev/null || echo "exit status $?"`,
         options,
       ),
     );

@@ -1,5 +1,5 @@
 import { waitUntil } from "../../../waiting";
-import { takeDataOwnershipScriptPath } from "../../../guest/guard";
+import { dataOwnershipScriptPath } from "../../../guest/guard";
 import { printMajorVersionScript } from "../../../guest/packages";
 import { sh } from "../../../guest/shell";
 import {
@@ -7,7 +7,7 @@ import {
   legacyUpgradeInfoFile,
   stateUuidMissingShellTest,
   upgradeInfoFile,
-  stateTransferIndicatorFile,
+  fileRecreatedByStateTransfer,
 } from "../settings/configuration";
 import { waitOptionsWhileDiskIsBusy } from "../actions/gates";
 import type { GaleraGuest } from "../guest";
@@ -29,7 +29,7 @@ const tablesMatchServer = (atLeast: "ge" | "ge-nl"): string =>
  * A shell condition that holds if the member has no data, or has no state UUID. Without a state UUID, a full state
  * transfer will replace the data.
  */
-const hasNoDataToKeep = `[ ! -e ${dataPath}/${stateTransferIndicatorFile.split("/")[1]!} ] || ${stateUuidMissingShellTest}`;
+const hasNoDataToKeep = `[ ! -e ${dataPath}/${fileRecreatedByStateTransfer.split("/")[1]!} ] || ${stateUuidMissingShellTest}`;
 /** A shell condition that holds if no table needs an upgrade. Tables with no recorded version count as outdated. */
 const tablesAreCurrent = `{ ${hasNoDataToKeep} || ${tablesMatchServer("ge")}; }`;
 
@@ -83,7 +83,7 @@ const repairCommand = checkTablesCommand(`${socketFlag} --auto-repair`);
  * because it records the tables as upgraded even if it failed to upgrade them.
  */
 export const offlineUpgradeScript = `set -o pipefail
-[ ! -e ${takeDataOwnershipScriptPath} ] || ${takeDataOwnershipScriptPath} || exit
+[ ! -e ${dataOwnershipScriptPath} ] || ${dataOwnershipScriptPath} || exit
 install -d -m 755 -o mysql -g root /run/mysqld
 mariadbd --user=mysql --wsrep-on=OFF --wsrep-provider=none --skip-networking --skip-slave-start --event-scheduler=OFF ${permissiveFlags} --socket=${socket} --pid-file=/run/mysqld/tables.pid --disable-log-error &
 server=$!
@@ -189,13 +189,13 @@ const waitForUpgradeToEnd = (guest: GaleraGuest): Promise<void> =>
  * A shell command that writes the installed major version to `mariadb_upgrade_info`, if that file is missing. It runs
  * before a new version is installed, so that the tables are later recognized as outdated.
  */
-export const recordTableVersionScript = `[ ! -e ${dataPath} ] || [ -s ${versionFile} ] || [ -s ${legacyVersionFile} ] || printf %s "$(${printMajorVersionScript("mariadb-server")})" >${versionFile}`;
+export const writeUpgradeInfoScript = `[ ! -e ${dataPath} ] || [ -s ${versionFile} ] || [ -s ${legacyVersionFile} ] || printf %s "$(${printMajorVersionScript("mariadb-server")})" >${versionFile}`;
 
 /**
  * A script that systemd runs before each start. It keeps the server from starting at boot if its tables are from an
  * older major version, because the provider must upgrade them first.
  */
-export const blockStartIfTablesOutdated = {
+export const outdatedTablesCheckScript = {
   path: "/usr/local/lib/datastores/tables-are-upgraded",
   text: `#!/bin/sh
 # A boot does not start a member with tables of an older version: a run upgrades them first, and then lets it start.

@@ -26,7 +26,7 @@ export const upgradePaths: Record<Options["vendor"], UpgradePaths> = {
  * No step is planned while a canary rollout has upgraded only some members. None is planned for Percona either, whose
  * members always use their own version's defaults.
  */
-export function planDefaultsSwitchAfterUpgrade(
+export function planSwitchToNewDefaults(
   { members, vendor }: DesiredClusterState,
   observed: Record<string, Status>,
   upgrades: Record<string, MajorUpgrade>,

@@ -4,7 +4,7 @@ import { isOlderVersion } from "../../../planning/versions";
 import { escapeMariadbValue } from "../../../member/template";
 import { memberNamesOf, type Member } from "../../../planning/spec";
 import { findServingMembers, type GaleraContext } from "../actions/gates";
-import { noDefaultValueText, queryStartupValues } from "../settings/settings";
+import { emptyValuePlaceholder, queryVariablesAtNextStart } from "../settings/settings";
 import { executeSqlAsRoot, quoteSqlString } from "../sql";
 import { connectToMember, type GaleraGuest } from "../guest";
 
@@ -40,7 +40,7 @@ const olderDefaultsPattern = `^(collation_server|${pendingMarker})`;
  * A shell condition that holds if an upgraded member still uses the default settings of the previous major version. It
  * also holds if the switch to the new defaults was interrupted.
  */
-export const usesOldVersionDefaultsShellTest = sh`grep -Eqs ${olderDefaultsPattern} ${versionDependentOptionsFile}`;
+export const usesOldDefaultsShellTest = sh`grep -Eqs ${olderDefaultsPattern} ${versionDependentOptionsFile}`;
 
 type Settings = Map<string, string>;
 
@@ -61,7 +61,7 @@ interface DefaultsStatus {
  * The defaults are written to `versionDependentOptionsFile`. If a running cluster does not have that file yet, it is
  * not created until the members have different versions.
  */
-export async function alignDefaultsAcrossVersions(
+export async function alignDefaultsWithOtherMembers(
   cluster: GaleraContext,
   { name }: Member,
   isRunning: boolean,
@@ -125,7 +125,7 @@ const printIfFileExists = sh`[ ! -e ${versionDependentOptionsFile} ] || echo ali
 
 async function observeDefaults(guest: GaleraGuest): Promise<DefaultsStatus> {
   const output = await guest.probe(
-    `echo "version=$(${printMajorVersionScript("mariadb-server")} || true)"; ${printIfFileExists}; ! ${usesOldVersionDefaultsShellTest} || echo older=yes`,
+    `echo "version=$(${printMajorVersionScript("mariadb-server")} || true)"; ${printIfFileExists}; ! ${usesOldDefaultsShellTest} || echo older=yes`,
   );
   const { version, alike, older } = parseKeyValues(output);
   return { guest, hasFile: alike === "yes", hasOlder: older === "yes", ...(version && { version }) };
@@ -150,14 +150,14 @@ async function writeSettings(guest: GaleraGuest, settings: Settings, isPending =
  * data directory, because a second server would report the open tables as corrupt.
  */
 async function readStartupValues(guest: GaleraGuest): Promise<Settings> {
-  const values = await queryStartupValues(
+  const values = await queryVariablesAtNextStart(
     guest,
     `folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT; chmod 777 "$folder"
 mariadbd --user=mysql --datadir="$folder"`,
     versionDependentSettings,
   );
   // The sort puts the character set before the collation, because setting the character set resets the collation.
-  return new Map([...values].sort().map(([key, value]) => [key, value === noDefaultValueText ? "" : value]));
+  return new Map([...values].sort().map(([key, value]) => [key, value === emptyValuePlaceholder ? "" : value]));
 }
 
 /** Applies the values that the server would have after a restart to the running server. */

@@ -3,10 +3,10 @@ import { waitUntil } from "../../../waiting";
 import type { Guest } from "../../../guest/guest";
 import { memberNamesOf } from "../../../planning/spec";
 import { waitForClusterAgreement } from "../cluster/agreement";
-import { requireMemberView, shortTimeoutSeconds, queryServers, type ServerViews } from "../cluster/polling";
+import { getServerViewOrThrow, shortTimeoutSeconds, queryServers, type ServerViews } from "../cluster/polling";
 import { memberAddress, runReadCommands, runWriteCommands, type RedisContext } from "../cluster/client";
 import { port } from "../settings/configuration";
-import { isPastHandshakeWithAddress, findSelfNode } from "../cluster/nodes";
+import { isEstablishedNode, findSelfNode } from "../cluster/nodes";
 import type { ActionHandler } from "./prepare";
 import { shardOf } from "../status";
 import { intersectSlots, divideSlotsEvenly, unionSlots, complementSlots, parseSlots } from "../slots/slots";
@@ -39,7 +39,7 @@ async function refuseIfNotEmpty(
 ): Promise<void> {
   for (const { name, guest } of primaries) {
     // Throws if the member did not respond.
-    requireMemberView(views, name);
+    getServerViewOrThrow(views, name);
     const [keys] = await runReadCommands(guest, authority, [["DBSIZE"]]);
     if (keys !== 0)
       throw new Refused(
@@ -57,7 +57,7 @@ async function assignEpochs(
   views: ServerViews,
 ): Promise<void> {
   for (const [index, { name, guest }] of primaries.entries()) {
-    const { nodes } = requireMemberView(views, name);
+    const { nodes } = getServerViewOrThrow(views, name);
     if (nodes.length === 1 && findSelfNode(nodes).epoch === 0)
       await runWriteCommands(guest, authority, [["CLUSTER", "SET-CONFIG-EPOCH", index + 1]]);
   }
@@ -79,7 +79,7 @@ async function introducePrimaries(cluster: RedisContext, primaries: InitialPrima
       const views = await queryServers(cluster, all);
       const ids = [...views.values()].map(({ id }) => id);
       const knowsAll = (name: string) => {
-        const known = views.get(name)?.nodes.filter(isPastHandshakeWithAddress) ?? [];
+        const known = views.get(name)?.nodes.filter(isEstablishedNode) ?? [];
         return ids.every((id) => known.some((node) => node.id === id));
       };
       const waiting = all.filter((name) => !knowsAll(name));

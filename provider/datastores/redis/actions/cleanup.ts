@@ -5,7 +5,7 @@ import { queryServers, type ServerViews } from "../cluster/polling";
 import { runWriteCommands, type Command, type RedisContext } from "../cluster/client";
 import { waitForRunningSlotMove } from "../slots/move";
 import { isNodeFailed, hasMyselfFlag, findSelfNode } from "../cluster/nodes";
-import { findUnownedSlotsWithKeys } from "../slots/strayKeys";
+import { findSlotsWithStrayKeys } from "../slots/strayKeys";
 
 /**
  * Cleans up after interrupted runs, then waits until the members agree on the cluster state.
@@ -20,7 +20,7 @@ export async function cleanUpClusterState(cluster: RedisContext, logGuest: Guest
   const views = await queryServers(cluster, members);
   const straysByMember = await Promise.all(
     [...views].map(async ([name, { nodes }]) =>
-      findUnownedSlotsWithKeys(await cluster.guest(name), cluster.authority, findSelfNode(nodes)),
+      findSlotsWithStrayKeys(await cluster.guest(name), cluster.authority, findSelfNode(nodes)),
     ),
   );
   const strays = straysByMember.flat();

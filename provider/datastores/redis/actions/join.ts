@@ -6,7 +6,7 @@ import { allMemberNames } from "../../../member/runContext";
 import type { Step } from "../../../planning/step";
 import type { Member } from "../../../planning/spec";
 import { waitForClusterAgreement } from "../cluster/agreement";
-import { requireMemberView, queryServers, type ServerViews } from "../cluster/polling";
+import { getServerViewOrThrow, queryServers, type ServerViews } from "../cluster/polling";
 import {
   memberAddress,
   runReadCommands,
@@ -16,7 +16,7 @@ import {
 } from "../cluster/client";
 import { dataPath, port } from "../settings/configuration";
 import { waitUntilSynced } from "../failover/replication";
-import { isPastHandshakeWithAddress, findSelfNode, type Node } from "../cluster/nodes";
+import { isEstablishedNode, findSelfNode, type Node } from "../cluster/nodes";
 import type { Action } from "../plan";
 import type { ActionHandler } from "./prepare";
 import { shardPeers } from "../shards";
@@ -28,7 +28,7 @@ export const joinMemberToCluster: ActionHandler = async (cluster, member, step) 
   const guest = await cluster.guest(member.name);
   const views = await meetCluster(cluster, member, guest);
   const primary = primaryToReplicate(member.name, views);
-  const { nodes, info } = requireMemberView(views, member.name);
+  const { nodes, info } = getServerViewOrThrow(views, member.name);
   const self = findSelfNode(nodes);
   if (!primary || self.slots !== "") return;
   const isPrimary = self.of === undefined;
@@ -50,7 +50,7 @@ export const joinMemberToCluster: ActionHandler = async (cluster, member, step) 
  */
 async function meetCluster(cluster: RedisContext, member: Member, guest: Guest): Promise<ServerViews> {
   const views = await queryServers(cluster, allMemberNames(cluster));
-  const memberView = requireMemberView(views, member.name);
+  const memberView = getServerViewOrThrow(views, member.name);
   const inCluster = [...views].filter(([name, { nodes }]) => name !== member.name && nodes.length > 1);
   if (inCluster.length === 0)
     throw new Refused(
@@ -75,7 +75,7 @@ async function meetCluster(cluster: RedisContext, member: Member, guest: Guest):
 }
 
 const knows = ({ nodes }: ServerView, { id }: ServerView): boolean =>
-  nodes.some((node) => node.id === id && isPastHandshakeWithAddress(node));
+  nodes.some((node) => node.id === id && isEstablishedNode(node));
 
 /** Returns the primary that a member should replicate: the one that owns its shard's slots, or will own them. */
 function primaryToReplicate(name: string, views: ServerViews): Node | undefined {

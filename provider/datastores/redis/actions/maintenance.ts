@@ -2,12 +2,12 @@ import { allowUnverifiedStartScript, recordDataVersionScript } from "../../../gu
 import type { Guest } from "../../../guest/guest";
 import { parseMajorVersion, readInstalledVersion } from "../../../guest/packages";
 import { sh } from "../../../guest/shell";
-import { didReconfigureWithoutRestart } from "../../../guest/unresponsive";
+import { awaitAndLogReconfiguration } from "../../../guest/unresponsive";
 import { allMemberNames } from "../../../member/runContext";
 import { downloadPendingUpgrade } from "../../../member/upgrade";
 import { waitForClusterAgreement } from "../cluster/agreement";
 import {
-  requireMemberView,
+  getServerViewOrThrow,
   noProgressTimeoutSeconds,
   queryServers,
   waitUntilResponding,
@@ -26,7 +26,7 @@ export const restartMember: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   // An unresponsive server may respond intermittently. If it accepts the settings live, it needs no restart.
   const respondsAgain = step.argument === "silent" && (await queryServer(guest, cluster.authority)).said;
-  if (respondsAgain && (await didReconfigureWithoutRestart(guest, applyConfiguration(cluster, member, step)))) return;
+  if (respondsAgain && (await awaitAndLogReconfiguration(guest, applyConfiguration(cluster, member, step)))) return;
   // The repair of an unresponsive server must not depend on a package repository, so its upgrade waits for a later
   // restart.
   const packages = serverPackages(cluster.spec.options);
@@ -48,7 +48,7 @@ async function startAndWaitForShard(cluster: RedisContext, guest: Guest, before:
   // progress.
   await guest.run([allowUnverifiedStartScript, sh`systemctl start --no-block ${server}`].join("\n"));
   await waitUntilResponding(cluster, guest, noProgressTimeoutSeconds);
-  const { id, nodes } = requireMemberView(await queryServers(cluster, [guest.name]), guest.name);
+  const { id, nodes } = getServerViewOrThrow(await queryServers(cluster, [guest.name]), guest.name);
   const { of } = findSelfNode(nodes);
   if (of !== undefined) await waitUntilSynced(cluster, guest, of);
   else await waitForReplicasToResync(cluster, guest, id, connectedReplicasOf(id, before));

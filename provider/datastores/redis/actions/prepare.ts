@@ -8,17 +8,17 @@ import type { Guest } from "../../../guest/guest";
 import { excludeFromUnattendedUpgrades, excludeFromNeedrestart } from "../../../guest/packages";
 import { sh } from "../../../guest/shell";
 import { installDatabasePackages } from "../../../member/prepare";
-import type { ServerPackages } from "../../../member/upgrade";
+import type { UpgradablePackages } from "../../../member/upgrade";
 import type { Step } from "../../../planning/step";
 import type { Member } from "../../../planning/spec";
 import { runWriteCommands, queryServer, type Command, type RedisContext, type ServerView } from "../cluster/client";
 import {
   clusterBusPort,
   defaultUserAclLine,
-  upToDateDefaultUserAclLines,
+  acceptedAclLines,
   defaultUserAclRules,
   dataDirectory,
-  persistenceFileName,
+  dataFileOrDirectory,
   dataPath,
   packageNamePrefixes,
   configDirectory,
@@ -31,14 +31,14 @@ import {
   aptPreferences,
   port,
   runningSettingsFile,
-  configHeaderAfterConfigSet,
+  updatedRunningSettings,
   sha256,
   aclUsers,
   vendorPackagesAndUser,
   replaceDefaultUserAclLine,
 } from "../settings/configuration";
 import { crashHookPath, crashHookScript } from "../persistence/crashHook";
-import { queryServerOnceLoaded } from "../cluster/polling";
+import { queryServerAfterLoading } from "../cluster/polling";
 import { replicationLimitsForMemory, startupConfigFile, writeStartupConfigScript } from "../settings/limits";
 import { applyLiveSettings } from "../settings/live";
 import { lowMemoryWarning } from "../requirements";
@@ -51,7 +51,7 @@ export type ActionHandler = (cluster: RedisContext, member: Member, step: Step<A
 const sysctlFile = "/etc/sysctl.d/60-datastore-redis.conf";
 
 /** Describes the Redis packages for the install and upgrade code that all datastores share. */
-export function serverPackages(options: Options): ServerPackages {
+export function serverPackages(options: Options): UpgradablePackages {
   const { server } = vendorPackagesAndUser(options);
   return { server: { name: server }, families: packageNamePrefixes, unit: `${server}.service` };
 }
@@ -96,7 +96,7 @@ export async function configureSystemdUnit({ spec: { options } }: RedisContext, 
     server,
     user,
     configured: configFile,
-    data: `${dataDirectory}/${persistenceFileName(options)}`,
+    data: `${dataDirectory}/${dataFileOrDirectory(options)}`,
     first: `/bin/sh -c "${preStartScript.replaceAll("$", "$$$$")}"`,
     service: [
       `ExecStartPre=-+${crashHookPath}`,
@@ -143,7 +143,7 @@ export async function applyConfiguration(cluster: RedisContext, member: Member, 
   const text = renderConfigFile(spec, member, passwords, authority);
   const readInvocationId = () => guest.probe(sh`systemctl show --value -p InvocationID ${server}`);
   const invocationId = await readInvocationId();
-  const view = await queryServerOnceLoaded(cluster, guest);
+  const view = await queryServerAfterLoading(cluster, guest);
   await validateConfiguration(guest, server, user, text);
   if (view) {
     await configureRunningServer(cluster, guest, authority, view);
@@ -174,7 +174,7 @@ async function configureRunningServer(
   // Record the new settings first. A setting may make the server unreachable, and the next observation must then show
   // which settings to revert.
   const running = await guest.probe(sh`cat ${runningSettingsFile} 2>/dev/null || true`);
-  await guest.write(runningSettingsFile, configHeaderAfterConfigSet(options, running));
+  await guest.write(runningSettingsFile, updatedRunningSettings(options, running));
   const { replica } = adminAndReplicaUsersPerCa(authority)[0]!;
   const commands = [
     ...limitCommands(info, options),
@@ -240,7 +240,7 @@ export const updateClientAclUser: ActionHandler = async (cluster, { name }) => {
   const { spec, authority, passwords } = cluster;
   const guest = await cluster.guest(name);
   const { server, user } = vendorPackagesAndUser(spec.options);
-  const isRunning = (await queryServerOnceLoaded(cluster, guest)) !== undefined;
+  const isRunning = (await queryServerAfterLoading(cluster, guest)) !== undefined;
   const text = replaceDefaultUserAclLine(
     await guest.probe(sh`cat ${configFile}`),
     defaultUserAclLine(passwords, spec.options),
@@ -258,9 +258,9 @@ export const updateClientAclUser: ActionHandler = async (cluster, { name }) => {
  * Updates the clients' ACL user if it still has the default permissions of an earlier version of this package. The
  * `verify` step calls this for every member, so that old and newly configured members grant the same permissions.
  */
-export async function upgradeClientPermissions(cluster: RedisContext, member: Member): Promise<void> {
+export async function replaceLegacyPermissions(cluster: RedisContext, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
-  const [, ...legacyLines] = upToDateDefaultUserAclLines(cluster.passwords, cluster.spec.options);
+  const [, ...legacyLines] = acceptedAclLines(cluster.passwords, cluster.spec.options);
   const text = await guest.probe(sh`cat ${configFile}`);
   if (legacyLines.some((line) => text.includes(line)))
     await updateClientAclUser(cluster, member, { do: "secure", on: [member.name] });

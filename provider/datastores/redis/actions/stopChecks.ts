@@ -12,7 +12,7 @@ import { findSelfNode, type Node } from "../cluster/nodes";
 import { readServerUnitState } from "../observe";
 import type { Action } from "../plan";
 import { shardPeers } from "../shards";
-import { findUnownedSlotsWithKeys } from "../slots/strayKeys";
+import { findSlotsWithStrayKeys } from "../slots/strayKeys";
 
 /** A member that is about to stop, and the step that stops it. */
 export interface MemberStopContext {
@@ -58,7 +58,7 @@ export const connectedReplicasOf = (id: string, views: ServerViews): string[] =>
  * Refuses if one step would stop both a primary and its replica. That can happen if a failover swapped roles after the
  * plan was made.
  */
-export async function refuseToStopPrimaryWithReplica({ cluster, guest, step }: MemberStopContext): Promise<void> {
+export async function refuseIfPrimaryAndReplicaStop({ cluster, guest, step }: MemberStopContext): Promise<void> {
   let views = await queryServers(cluster, allMemberNames(cluster));
   const held = await Promise.all(
     allMemberNames(cluster).map(async (name) => isMemberMarkedStopped(await cluster.guest(name))),
@@ -83,7 +83,7 @@ export async function refuseToStopPrimaryWithReplica({ cluster, guest, step }: M
  * Refuses to remove a member if any other member reports that it owns slots. Also refuses if an interrupted slot
  * migration left the only copy of some keys on this member.
  */
-export async function refuseIfOwnsSlotsOrKeys({ cluster, guest }: MemberStopContext): Promise<ServerViews> {
+export async function refuseToRemoveMemberWithData({ cluster, guest }: MemberStopContext): Promise<ServerViews> {
   const views = await queryServers(
     cluster,
     allMemberNames(cluster).filter((name) => name !== guest.name),
@@ -99,7 +99,7 @@ export async function refuseIfOwnsSlotsOrKeys({ cluster, guest }: MemberStopCont
       );
   }
   if (!memberView) return views;
-  const strays = await findUnownedSlotsWithKeys(guest, cluster.authority, findSelfNode(memberView.nodes));
+  const strays = await findSlotsWithStrayKeys(guest, cluster.authority, findSelfNode(memberView.nodes));
   if (strays.length > 0)
     throw new Refused(
       "cannot remove a member that has the only copy of some keys",

@@ -3,8 +3,8 @@ import { sh, enableUnitScript } from "../../../guest/shell";
 import { writeVolumeMarker } from "../../../guest/volume";
 import { memoizePerStep } from "../../../member/stepCoordination";
 import type { RedisContext } from "../cluster/client";
-import { persistenceFileName, dataPath, vendorPackagesAndUser } from "../settings/configuration";
-import { upgradeClientPermissions, type ActionHandler } from "./prepare";
+import { dataFileOrDirectory, dataPath, vendorPackagesAndUser } from "../settings/configuration";
+import { replaceLegacyPermissions, type ActionHandler } from "./prepare";
 import { takeSnapshot, waitUntilPersisted } from "../persistence/saving";
 import { cleanUpClusterState } from "./cleanup";
 
@@ -16,7 +16,7 @@ export const verifyMemberHealth: ActionHandler = async (cluster, member, step) =
   const guest = await cluster.guest(member.name);
   const { options, owner } = cluster.spec;
   await memoizePerStep(step, "clean up the cluster state", () => cleanUpClusterState(cluster, guest));
-  await upgradeClientPermissions(cluster, member);
+  await replaceLegacyPermissions(cluster, member);
   await guest.run(enableUnitScript(vendorPackagesAndUser(options).server));
   if (options.persistence === "snapshots") await makeFirstSnapshot(cluster, guest);
   else await waitUntilPersisted(cluster, [member.name], guest);
@@ -29,6 +29,6 @@ export const verifyMemberHealth: ActionHandler = async (cluster, member, step) =
  * data, and the server would refuse to start.
  */
 async function makeFirstSnapshot(cluster: RedisContext, guest: Guest): Promise<void> {
-  const file = `${dataPath}/${persistenceFileName(cluster.spec.options)}`;
+  const file = `${dataPath}/${dataFileOrDirectory(cluster.spec.options)}`;
   if ((await guest.probe(sh`[ ! -e ${file} ] || echo yes`)) === "") await takeSnapshot(cluster, guest);
 }

@@ -2,13 +2,7 @@ import { waitUntil } from "../../../waiting";
 import type { Guest } from "../../../guest/guest";
 import { shortTimeoutSeconds, queryServers, type ServerViews } from "./polling";
 import type { RedisContext, ServerView } from "./client";
-import {
-  isNodeFailed,
-  isPastHandshakeWithAddress,
-  migratingSlotsOf,
-  findSelfNode,
-  slotOwnershipSignature,
-} from "./nodes";
+import { isNodeFailed, isEstablishedNode, migratingSlotsOf, findSelfNode, slotOwnershipSignature } from "./nodes";
 import { unionSlots, slotCount } from "../slots/slots";
 
 /**
@@ -75,7 +69,7 @@ function describeSlotProblem(name: string, { nodes, cluster }: ServerView, exact
 
 /** Describes how many of the nodes in `ids` a member does not see as healthy. Returns undefined if there are none. */
 function describeUnknownMembers(name: string, { nodes }: ServerView, ids: string[]): string | undefined {
-  const known = nodes.filter((node) => isPastHandshakeWithAddress(node) && !isNodeFailed(node)).map(({ id }) => id);
+  const known = nodes.filter((node) => isEstablishedNode(node) && !isNodeFailed(node)).map(({ id }) => id);
   const unknown = ids.filter((id) => !known.includes(id));
   return unknown.length > 0 ? `${name} does not see ${unknown.length} of the other members as healthy` : undefined;
 }

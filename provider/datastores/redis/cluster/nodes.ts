@@ -56,8 +56,7 @@ export const findSelfNode = (nodes: Node[]): Node => nodes.find(hasMyselfFlag)!;
 /** Returns whether the node is still in handshake, during which its ID is temporary. */
 export const isInHandshake = ({ flags }: Node): boolean => flags.includes("handshake");
 /** Returns whether the node has completed its handshake and has a known address. */
-export const isPastHandshakeWithAddress = (node: Node): boolean =>
-  !isInHandshake(node) && !node.flags.includes("noaddr");
+export const isEstablishedNode = (node: Node): boolean => !isInHandshake(node) && !node.flags.includes("noaddr");
 /** Returns whether a majority of primaries consider the node failed, or its address is unknown. */
 export const isNodeFailed = ({ flags }: Node): boolean => flags.includes("fail") || flags.includes("noaddr");
 /**

@@ -29,7 +29,7 @@ async function queryMember(cluster: RedisContext, name: string): Promise<ServerV
 }
 
 /** Returns one member's replies from the result of `queryServers`. Throws if that member did not respond. */
-export function requireMemberView(views: ServerViews, name: string): ServerView {
+export function getServerViewOrThrow(views: ServerViews, name: string): ServerView {
   const view = views.get(name);
   if (view) return view;
   throw new Error(`the server on ${name} does not respond. Run \`pulumi up\` again to plan from the current state`);
@@ -90,10 +90,7 @@ export async function waitUntilResponding(cluster: RedisContext, guest: Guest, s
   await waitUntil(
     `the server on ${guest.name} to respond`,
     { seconds, log: guest.log, progress: createProgressMeter(cluster, guest.name) },
-    () =>
-      queryServerAndCheck(cluster, guest, ({ info }) =>
-        info.loading === "1" ? "the server is loading its data" : true,
-      ),
+    () => pollServer(cluster, guest, ({ info }) => (info.loading === "1" ? "the server is loading its data" : true)),
   );
 }
 
@@ -101,7 +98,7 @@ export async function waitUntilResponding(cluster: RedisContext, guest: Guest, s
  * Waits until a server has loaded its data, then returns its replies about itself and its cluster. Callers need this
  * wait because a loading server accepts no settings. Returns undefined at once if the server is down or unresponsive.
  */
-export async function queryServerOnceLoaded(cluster: RedisContext, guest: Guest): Promise<ServerView | undefined> {
+export async function queryServerAfterLoading(cluster: RedisContext, guest: Guest): Promise<ServerView | undefined> {
   let lastView: ServerView | undefined;
   await waitUntil(
     `the server on ${guest.name} to load its data`,
@@ -121,7 +118,7 @@ export async function queryServerOnceLoaded(cluster: RedisContext, guest: Guest)
  * Performs one poll for `waitUntil`: queries a server and passes its replies to `check`. Returns the result of `check`,
  * or the reason why the server did not respond. Throws if the server failed to start, because waiting would not help.
  */
-export async function queryServerAndCheck(
+export async function pollServer(
   cluster: RedisContext,
   guest: Guest,
   check: (view: ServerView) => true | string | Promise<true | string>,

@@ -2,14 +2,14 @@ import { parseMajorVersion, readInstalledVersion } from "../../../guest/packages
 import { isUnitDown } from "../../../guest/unit";
 import { allMemberNames } from "../../../member/runContext";
 import { isOlderVersion } from "../../../planning/versions";
-import { requireMemberView, queryServers } from "../cluster/polling";
+import { getServerViewOrThrow, queryServers } from "../cluster/polling";
 import { runWriteCommands, type RedisContext } from "../cluster/client";
 import { vendorPackagesAndUser } from "../settings/configuration";
 import { waitUntilReplicaOf, waitUntilSynced } from "./replication";
 import { readServerUnitState } from "../observe";
 import type { ActionHandler } from "../actions/prepare";
 import { shardPeers } from "../shards";
-import { failOverSafely } from "./stopAndPromote";
+import { promoteWhenReady } from "./stopAndPromote";
 
 /**
  * Promotes a synced replica to primary. No write is lost, because the old primary pauses writes during the switchover.
@@ -18,10 +18,10 @@ export const promoteReplica: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   const peers = shardPeers(allMemberNames(cluster), member.name);
   const older = await findOlderMembers(cluster, member.name, peers);
-  await failOverSafely(cluster, guest, async () => {
+  await promoteWhenReady(cluster, guest, async () => {
     for (const name of older) if (await isRunning(cluster, name)) await disableFailover(cluster, name);
   });
-  const { id } = requireMemberView(await queryServers(cluster, [member.name]), member.name);
+  const { id } = getServerViewOrThrow(await queryServers(cluster, [member.name]), member.name);
   for (const name of peers) {
     if (!(await isRunning(cluster, name))) continue;
     const wait = older.includes(name) ? waitUntilReplicaOf : waitUntilSynced;

@@ -1,7 +1,7 @@
 import { waitUntil } from "../../../waiting";
 import type { Guest } from "../../../guest/guest";
 import {
-  queryServerAndCheck,
+  pollServer,
   noProgressTimeoutSeconds,
   createProgressMeter,
   waitUntilMembersPassCheck,
@@ -21,7 +21,7 @@ export const waitUntilReplicaOf = (cluster: RedisContext, guest: Guest, primary:
     `${guest.name} to become a replica of its shard's primary`,
     { seconds: failoverSeconds, log: guest.log },
     () =>
-      queryServerAndCheck(cluster, guest, ({ nodes }) => {
+      pollServer(cluster, guest, ({ nodes }) => {
         const { of } = findSelfNode(nodes);
         return of === primary || `its primary is ${of ?? "not set"}`;
       }),
@@ -43,7 +43,7 @@ export async function waitUntilSynced(cluster: RedisContext, guest: Guest, prima
       progress: createProgressMeter(cluster, guest.name),
     },
     () =>
-      queryServerAndCheck(cluster, guest, (view) => {
+      pollServer(cluster, guest, (view) => {
         const { of } = findSelfNode(view.nodes);
         if (of === primary) return checkSync(view);
         throw new Error(

@@ -6,21 +6,16 @@ import { measureVolumeIo } from "../../../guest/traffic";
 import { allMemberNames } from "../../../member/runContext";
 import { memoizePerStep } from "../../../member/stepCoordination";
 import { memberNamesOf } from "../../../planning/spec";
-import {
-  queryServerAndCheck,
-  noProgressTimeoutSeconds,
-  createProgressMeter,
-  type ServerViews,
-} from "../cluster/polling";
+import { pollServer, noProgressTimeoutSeconds, createProgressMeter, type ServerViews } from "../cluster/polling";
 import { runWriteCommands, queryServer, type RedisContext, type ServerView } from "../cluster/client";
 import { vendorPackagesAndUser } from "../settings/configuration";
 import { createReplicaSyncCheck } from "./replication";
 import { waitForRunningSlotMove } from "../slots/move";
 import { findSelfNode } from "../cluster/nodes";
 import {
-  refuseToStopPrimaryWithReplica,
+  refuseIfPrimaryAndReplicaStop,
   refuseIfPrimaryIsUnresponsive,
-  refuseIfOwnsSlotsOrKeys,
+  refuseToRemoveMemberWithData,
   refuseToRestartPrimary,
   type MemberStopContext,
 } from "../actions/stopChecks";
@@ -65,7 +60,7 @@ const conditions: Record<StopReason, StopConditions> = {
   // The whole cluster is stopping, so clients need none of its members. `together` ensures that replicas stop before
   // their primary.
   hold: {
-    together: refuseToStopPrimaryWithReplica,
+    together: refuseIfPrimaryAndReplicaStop,
     save: waitForShardToSave,
     refuseIfNeeded: noViews,
     unsaved: "keep running",
@@ -76,7 +71,7 @@ const conditions: Record<StopReason, StopConditions> = {
   leave: {
     together: ({ cluster }) => waitForRunningSlotMove(cluster),
     save: ({ cluster, guest }) => saveToDisk(cluster, memberNamesOf(cluster.spec), guest),
-    refuseIfNeeded: refuseIfOwnsSlotsOrKeys,
+    refuseIfNeeded: refuseToRemoveMemberWithData,
     unsaved: "stop anyway",
   },
   // Another member has taken over its slots. Its own data are moved aside on its volume.
@@ -171,7 +166,11 @@ const waitUntilSaved = ({ authority }: RedisContext, guest: Guest, server: strin
  * - The replica must be in sync. If it were disconnected, the primary would pause writes for a failover that fails.
  * - The replica must have its data on disk. As the new primary, it would lose unsaved data in a crash.
  */
-export async function failOverSafely(cluster: RedisContext, guest: Guest, prepare: () => Promise<void>): Promise<void> {
+export async function promoteWhenReady(
+  cluster: RedisContext,
+  guest: Guest,
+  prepare: () => Promise<void>,
+): Promise<void> {
   await waitUntilPromotable(cluster, guest);
   await prepare();
   await failOver(cluster, guest);
@@ -192,7 +191,7 @@ async function waitUntilPromotable(cluster: RedisContext, guest: Guest): Promise
         progress: createProgressMeter(cluster, guest.name),
       },
       () =>
-        queryServerAndCheck(cluster, guest, async (view) => {
+        pollServer(cluster, guest, async (view) => {
           const isPrimary = findSelfNode(view.nodes).of === undefined;
           const link = isPrimary || (await checkSync(view));
           return link === true ? checkDisk(view) : link;

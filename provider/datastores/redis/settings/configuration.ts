@@ -8,7 +8,7 @@ import { differingKeys } from "../../../document/unknowns";
 import type { Member, ClusterSpec } from "../../../planning/spec";
 import type { RunContext } from "../../../member/runContext";
 import { normalizeSettingValue, type Options } from "../options";
-import { upToDateClientPermissions, clientPermissions } from "./permissions";
+import { acceptedClientPermissions, clientPermissions } from "./permissions";
 
 type Passwords = RunContext<unknown>["passwords"];
 type ClientOptions = Pick<Options, "clientCommands">;
@@ -69,7 +69,7 @@ export const runningSettingsFile = "/run/datastores/options";
  * Returns the file or directory that holds a member's keys, relative to the data directory. The systemd unit checks for
  * it before a start, because a primary that started empty would make its replicas discard their data.
  */
-export const persistenceFileName = ({ persistence }: Pick<Options, "persistence">): string =>
+export const dataFileOrDirectory = ({ persistence }: Pick<Options, "persistence">): string =>
   persistence === "snapshots" ? "dump.rdb" : "appendonlydir";
 
 export const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
@@ -185,7 +185,7 @@ export function describeSettingChanges(was: Options, wanted: Options): string {
  * `running` is the file's current content. If the server also needs a restart, the first two lines are kept, so that
  * the restart stays pending.
  */
-export function configHeaderAfterConfigSet(options: Options, running: string): string {
+export function updatedRunningSettings(options: Options, running: string): string {
   if (canApplySettingsLive(options, running)) return renderConfigHeader(options);
   const [started, wanted] = [running, renderConfigHeader(options)].map((text) => text.split("\n"));
   return [...started!.slice(0, configHeaderLineCount - 1), ...wanted!.slice(configHeaderLineCount - 1)].join("\n");
@@ -195,7 +195,7 @@ export function configHeaderAfterConfigSet(options: Options, running: string): s
  * Returns the content of `runningSettingsFile`, changed so that the server appears to need a restart. Used when `CONFIG
  * SET` rejects a setting as immutable.
  */
-export const markRestartPending = (running: string): string => running.replace(/^# fixed .*$/m, "# fixed none");
+export const withRestartPending = (running: string): string => running.replace(/^# fixed .*$/m, "# fixed none");
 
 /** Formats a setting as it appears in the configuration file. */
 export const formatSettingLine = (name: string, value: string): string => `\n${name} ${escapeRedisValue(value)}\n`;
@@ -251,14 +251,14 @@ export const defaultUserAclLine = (passwords: Passwords, options: ClientOptions 
  * Returns the ACL lines for the clients' user that count as up to date. The first is the line that this version of the
  * package writes. A second line, if present, is what earlier versions wrote.
  */
-export const upToDateDefaultUserAclLines = (passwords: Passwords, options: ClientOptions = {}): string[] =>
-  upToDateClientPermissions(options).map((permissions) => defaultUserLine(userRules(passwords, permissions)));
+export const acceptedAclLines = (passwords: Passwords, options: ClientOptions = {}): string[] =>
+  acceptedClientPermissions(options).map((permissions) => defaultUserLine(userRules(passwords, permissions)));
 /** Returns whether `checksum` is the SHA-256 hash of an up-to-date ACL line for the clients' user. */
 export const isAclLineHashUpToDate = (
   checksum: string | undefined,
   passwords: Passwords,
   options: ClientOptions = {},
-): boolean => upToDateDefaultUserAclLines(passwords, options).some((line) => sha256(line) === checksum);
+): boolean => acceptedAclLines(passwords, options).some((line) => sha256(line) === checksum);
 export const removeDefaultUserAclLine = (text: string): string => text.replace(/^user default .*\n/m, "");
 export const replaceDefaultUserAclLine = (text: string, line: string): string =>
   text.replace(/^user default .*\n/m, () => line);

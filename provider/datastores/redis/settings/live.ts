@@ -3,7 +3,7 @@ import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
 import { runWriteCommands, type Command, type RedisContext } from "../cluster/client";
 import {
-  markRestartPending,
+  withRestartPending,
   configFile,
   runningSettingsFile,
   formatSettingLine,
@@ -61,7 +61,7 @@ export async function applyLiveSettings(
     )
       await guest.write(
         runningSettingsFile,
-        markRestartPending(await guest.probe(sh`cat ${runningSettingsFile} 2>/dev/null || true`)),
+        withRestartPending(await guest.probe(sh`cat ${runningSettingsFile} 2>/dev/null || true`)),
       );
   }
 }

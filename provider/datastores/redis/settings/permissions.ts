@@ -62,7 +62,7 @@ export const clientPermissions = (options: ClientOptions): string =>
  * Returns the client permissions that count as up to date. The first entry is the desired permissions. If the user has
  * not set `clientCommands`, a second entry has the defaults of earlier versions of this package.
  */
-export const upToDateClientPermissions = (options: ClientOptions): string[] =>
+export const acceptedClientPermissions = (options: ClientOptions): string[] =>
   options.clientCommands === undefined
     ? [clientPermissions(options), legacyPermissions.join(" ")]
     : [clientPermissions(options)];

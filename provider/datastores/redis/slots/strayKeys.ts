@@ -21,7 +21,7 @@ return held`;
  * leaves such keys, and clients cannot find them. `CLUSTER NODES` is not enough to detect this: after both shards have
  * failed over, it no longer shows the slot as migrating.
  */
-export async function findUnownedSlotsWithKeys(
+export async function findSlotsWithStrayKeys(
   guest: Guest,
   authority: CertificateAuthority,
   { of, slots }: Node,

@@ -1,6 +1,6 @@
 import { equal, match, ok, rejects } from "node:assert/strict";
 import { setUpSuperuserRoles } from "../../../../provider/datastores/cassandra/accounts";
-import { deriveManagementLogins } from "../../../../provider/datastores/cassandra/configuration";
+import { deriveProviderRoleLogins } from "../../../../provider/datastores/cassandra/configuration";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { noQuorum, servers } from "./servers";
@@ -8,7 +8,7 @@ import { noQuorum, servers } from "./servers";
 describe("the provider's own account in Cassandra", () => {
   it("changes only its password after a CA rotation, and invalidates the credentials cache", async () => {
     const authority = { certificate: "new", key: "new key", trusted: [{ certificate: "old", key: "old key" }] };
-    const { password } = deriveManagementLogins(authority)[0]!;
+    const { password } = deriveProviderRoleLogins(authority)[0]!;
     const { ring, done } = servers(
       { mode: "NORMAL", unit: "active", letters: "UN", answers: { [password]: new Error("Bad credentials") } },
       { cqlsh: { answers: {} } },

@@ -1,7 +1,7 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { parse as yaml } from "yaml";
 import {
-  deriveManagementLogins,
+  deriveProviderRoleLogins,
   renderCassandraYaml,
   renderRackProperties,
 } from "../../../../provider/datastores/cassandra/configuration";
@@ -56,7 +56,7 @@ describe("the settings of a Cassandra member", () => {
   it("contain no key or password", () => {
     const text = renderCassandraYaml(spec, members[0]!, authority, members);
     equal(text.includes("KEY"), false);
-    equal(text.includes(deriveManagementLogins(authority)[0]!.password), false);
+    equal(text.includes(deriveProviderRoleLogins(authority)[0]!.password), false);
   });
 
   it("are rejected if the package manages them or they are invalid", () => {

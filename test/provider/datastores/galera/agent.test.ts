@@ -6,7 +6,7 @@ import execa from "execa";
 import {
   recoveryAgentFolder,
   enableAutomaticRecovery,
-  disableRecoveryIfMembersChange,
+  disableAutoRecoveryOnMemberChange,
   printRecoveryStatusScript,
 } from "../../../../provider/datastores/galera/recovery/agent";
 import { renderOptionsFile } from "../../../../provider/datastores/galera/settings/configuration";
@@ -113,13 +113,13 @@ printf 'uuid:    ${uuid}\\nseqno:   42\\nsafe_to_bootstrap: 0\\n' >grastate.dat`
 
     it("is off during maintenance and after a membership change, even a reverted one", async () => {
       await enableAutomaticRecovery(guest, three.spec, self);
-      await disableRecoveryIfMembersChange(guest, three.spec, self);
+      await disableAutoRecoveryOnMemberChange(guest, three.spec, self);
       equal(await isOff(), false);
       await pauseAutomaticRecovery(three, self);
       equal(await isOff(), true);
       match(String((await report()).off), /maintenance/);
-      await disableRecoveryIfMembersChange(guest, wanted(4).spec, self);
-      await disableRecoveryIfMembersChange(guest, three.spec, self);
+      await disableAutoRecoveryOnMemberChange(guest, wanted(4).spec, self);
+      await disableAutoRecoveryOnMemberChange(guest, three.spec, self);
       match(String((await report()).unfit), /change of membership is unfinished/);
       await enableAutomaticRecovery(guest, three.spec, self);
       const { off, unfit } = await report();

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match, ok, throws } from "node:assert/strict";
 import fc from "fast-check";
-import { hashMemberDataStates } from "../../../../provider/datastores/galera/recovery/evidence";
+import { hashDataStateOfAllMembers } from "../../../../provider/datastores/galera/recovery/evidence";
 import { model as previewModel } from "../../../../provider/datastores/galera/model";
 import { plan, type Action } from "../../../../provider/datastores/galera/plan";
 import {
@@ -19,7 +19,7 @@ const { toStored: kept, assume: recall } = predictionsOf(previewModel);
 
 const of = (...words: string[]): Seen =>
   Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)]));
-const hash = (observed: Seen): string => hashMemberDataStates(Object.entries(observed));
+const hash = (observed: Seen): string => hashDataStateOfAllMembers(Object.entries(observed));
 
 describe("galera: the evidence hash of a forced recovery", () => {
   it("is the same for any member order, and for the stored status", () => {

@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { preflightSeverityByNewServer } from "../../../../provider/core/predict";
+import { selectMembersForPreflight } from "../../../../provider/core/predict";
 import { model } from "../../../../provider/datastores/galera/model";
 import { hostRequirements } from "../../../../provider/datastores/galera/requirements";
 import { sight } from "./model";
@@ -29,7 +29,7 @@ describe("the host requirements of a Galera member", () => {
 describe("the new hosts of a Galera cluster", () => {
   const of = (...words: string[]) => {
     const observed = Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)]));
-    return preflightSeverityByNewServer(model, ["db-1", "db-2", "db-3"], observed);
+    return selectMembersForPreflight(model, ["db-1", "db-2", "db-3"], observed);
   };
 
   for (const [what, words, expected] of [

@@ -5,7 +5,7 @@ import { dataPath, renderOptionsFile } from "../../../../provider/datastores/gal
 import { initializeDataScript } from "../../../../provider/datastores/galera/settings/initialization";
 import type { Options } from "../../../../provider/datastores/galera/options";
 import { handlersByAction } from "../../../../provider/datastores/galera/actions/handlers";
-import { ensureSettingPrerequisites } from "../../../../provider/datastores/galera/actions/settingPrerequisites";
+import { prepareFoldersAndTimeZone } from "../../../../provider/datastores/galera/actions/settingPrerequisites";
 import { cluster, member } from "../../../support/cluster";
 import { Room } from "./room";
 
@@ -128,7 +128,7 @@ describe("Galera's settings on a real MariaDB", function () {
   /** Checks the prerequisites of these settings on a new disk, while the running members use `others`. */
   const provided = async (configuration: Options["configuration"], others?: Options["configuration"]) => {
     const before = room.said.length;
-    const ended = await ensureSettingPrerequisites(
+    const ended = await prepareFoldersAndTimeZone(
       room.guest,
       "",
       optionsOf(configuration),

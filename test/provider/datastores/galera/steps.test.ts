@@ -1,9 +1,9 @@
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { newAuthority } from "../../../../provider/security/certificates";
-import { closeBootstrapVoteScript } from "../../../../provider/datastores/galera/recovery/promise";
+import { clearBootstrapVoteScript } from "../../../../provider/datastores/galera/recovery/promise";
 import { handlersByAction } from "../../../../provider/datastores/galera/actions/handlers";
-import { stateTransferFlushedCondition } from "../../../../provider/guest/guard";
+import { transferFlushedShellCondition } from "../../../../provider/guest/guard";
 import type { Guest } from "../../../../provider/guest/guest";
 import { fast } from "../../../support/clock";
 import { cluster, member } from "../../../support/cluster";
@@ -248,7 +248,7 @@ describe("galera steps", () => {
         const begun = ran.find((line) => line.includes("systemctl start"))!;
         ok(
           begun.includes(
-            `inactive|failed) ${stateTransferFlushedCondition("/var/lib/datastore/mysql/ibdata1", "/var/lib/datastore")} || rm -f /var/lib/datastore/mysql/grastate.dat;; esac\n`,
+            `inactive|failed) ${transferFlushedShellCondition("/var/lib/datastore/mysql/ibdata1", "/var/lib/datastore")} || rm -f /var/lib/datastore/mysql/grastate.dat;; esac\n`,
           ),
           begun,
         );
@@ -433,7 +433,7 @@ describe("galera steps", () => {
   });
 
   describe("a bootstrap or recovery", () => {
-    const closesPromise = (line: string) => line.endsWith(closeBootstrapVoteScript);
+    const closesPromise = (line: string) => line.endsWith(clearBootstrapVoteScript);
     const exceptPromises = (ran: string[]) => ran.filter((line) => !closesPromise(line));
 
     it("first closes the promises of the recovery agents on all members, also on one that is to leave", () =>

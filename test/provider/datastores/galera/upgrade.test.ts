@@ -2,7 +2,7 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
 import { handlersByAction } from "../../../../provider/datastores/galera/actions/handlers";
-import { recordTableVersionScript } from "../../../../provider/datastores/galera/upgrade/tables";
+import { writeUpgradeInfoScript } from "../../../../provider/datastores/galera/upgrade/tables";
 import { recordDataVersionScript } from "../../../../provider/guest/guard";
 import type { Step } from "../../../../provider/planning/step";
 import type { Action } from "../../../../provider/datastores/galera/plan";
@@ -51,7 +51,7 @@ describe("galera: a rebuild for another major version", () => {
         places.every((place, index) => place > (places[index - 1] ?? -1)),
         ran.join("\n"),
       );
-      ok(ran[places[2]!]!.endsWith(recordTableVersionScript));
+      ok(ran[places[2]!]!.endsWith(writeUpgradeInfoScript));
     }));
 
   it("stops no member if the others cache no writes, and gives the remedy", () =>

@@ -2,9 +2,9 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   versionDependentOptionsFile,
-  alignDefaultsAcrossVersions,
+  alignDefaultsWithOtherMembers,
 } from "../../../../provider/datastores/galera/upgrade/versionDefaults";
-import { evictionCheckOnStopScript, printIfEvictedScript } from "../../../../provider/datastores/galera/join/eviction";
+import { recordEvictionOnStopScript, printIfEvictedScript } from "../../../../provider/datastores/galera/join/eviction";
 import { reloadMariadbCertificatesSql } from "../../../../provider/datastores/galera/settings/providerOptions";
 import { applyDynamicSettings } from "../../../../provider/datastores/galera/settings/settings";
 import { wsrepStatusOf } from "../../../../provider/datastores/galera/sql";
@@ -42,7 +42,7 @@ describe("galera: defaults that all members must share", () => {
         return true;
       },
     });
-    await alignDefaultsAcrossVersions(
+    await alignDefaultsWithOtherMembers(
       cluster(["db-1", "db-2"], {}, async (name) => guest(name)),
       member("db-2"),
       false,
@@ -96,7 +96,7 @@ describe("galera: members of two major versions, on real servers", function () {
     await lab.sql(name, "CREATE DATABASE IF NOT EXISTS shop;".repeat(5));
     await lab.stop(name);
     await lab.install(name, "11.8");
-    await alignDefaultsAcrossVersions(lab.cluster, member(name), false);
+    await alignDefaultsWithOtherMembers(lab.cluster, member(name), false);
   };
   const hop = async (name: string) => {
     await install(name);
@@ -230,7 +230,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
   });
 
   it("keep the older version's defaults until the last member is upgraded, even across a restart", async () => {
-    await alignDefaultsAcrossVersions(lab.cluster, member("db-2"), true);
+    await alignDefaultsWithOtherMembers(lab.cluster, member("db-2"), true);
     await lab.stop("db-2");
     await lab.start("db-2");
     await hop("db-3");
@@ -239,7 +239,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
   });
 
   it("then get their own version's defaults without a restart, and still agree on all tables", async () => {
-    await Promise.all(members.map((name) => alignDefaultsAcrossVersions(lab.cluster, member(name), true)));
+    await Promise.all(members.map((name) => alignDefaultsWithOtherMembers(lab.cluster, member(name), true)));
     equal(await same(defaults), "\tutf8mb4_uca1400_ai_ci\t1\n");
     for (const name of members) await define(name, `late_${name.slice(-1)}`);
     match(await same(collations), /late_1_converted\tword\tutf8mb4_general_ci/);
@@ -265,7 +265,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
 
   it("mark the evicted member when its unit stops, so that it does not start at boot", async () => {
     const noted = async (name: string) => {
-      await lab.guest(name).run(evictionCheckOnStopScript(lab.guest(name)).text);
+      await lab.guest(name).run(recordEvictionOnStopScript(lab.guest(name)).text);
       return lab.guest(name).probe(printIfEvictedScript);
     };
     deepEqual(await Promise.all(members.map(noted)), ["differs\n", "", ""]);

@@ -2,7 +2,7 @@ import { deepEqual, ok, rejects } from "node:assert/strict";
 import { parseShardingState } from "../../../../provider/datastores/mongodb/catalog";
 import {
   runReadCommands,
-  providerUserLogin,
+  providerCredentials,
   serverAcceptsLogin,
   runCommand,
 } from "../../../../provider/datastores/mongodb/mongosh";
@@ -34,7 +34,7 @@ describe("mongodb: the shell", () => {
   });
 
   it("does not mistake a missing reply for a wrong password or a cluster without shards", async () => {
-    await rejects(serverAcceptsLogin(guestThatPrints("").guest, providerUserLogin), /no answer within/);
+    await rejects(serverAcceptsLogin(guestThatPrints("").guest, providerCredentials), /no answer within/);
     const silent = { ok: 0, errmsg: "not now" };
     await rejects(
       async () => parseShardingState([silent, silent, silent]),

@@ -2,7 +2,7 @@ import { deepEqual, equal, notEqual } from "node:assert/strict";
 import {
   isNodeFailed,
   isNodeHealthUndecided,
-  isPastHandshakeWithAddress,
+  isEstablishedNode,
   hasMyselfFlag,
   parseClusterNodes,
   slotOwnershipSignature,
@@ -66,7 +66,7 @@ describe("CLUSTER NODES", () => {
     const nodes = parseClusterNodes(
       "a 10.0.0.1:6379@16379 handshake - 0 0 0 disconnected\nb :0@0 slave,noaddr c 0 0 1 disconnected\nc 10.0.0.3:6379@16379 master,fail - 0 0 1 disconnected 0-5\nd 10.0.0.4:6379@16379 master,fail? - 0 0 1 connected\ne 10.0.0.5:6379@16379 master - 0 0 1 disconnected 6-9\nf 10.0.0.6:6379@16379 myself,slave e 0 0 1 disconnected",
     );
-    deepEqual(nodes.map(isPastHandshakeWithAddress), [false, false, true, true, true, true]);
+    deepEqual(nodes.map(isEstablishedNode), [false, false, true, true, true, true]);
     deepEqual(nodes.map(isNodeFailed), [false, true, true, false, false, false]);
     deepEqual(nodes.map(isNodeHealthUndecided), [true, false, false, true, true, false]);
     deepEqual(

@@ -2,7 +2,7 @@ import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
 import {
   defaultUserAclLine,
-  upToDateDefaultUserAclLines,
+  acceptedAclLines,
   sha256,
   removeDefaultUserAclLine,
 } from "../../../../provider/datastores/redis/settings/configuration";
@@ -65,7 +65,7 @@ describe("a rotation of Redis' passwords", () => {
   it("leaves all members with the same client permissions, including those set up by an earlier release", () =>
     fast(async () => {
       const all = guests(six);
-      const former = upToDateDefaultUserAclLines(["not-a-secret"])[1]!;
+      const former = acceptedAclLines(["not-a-secret"])[1]!;
       for (const name of ["db-1-1", "db-3-2"])
         all.servers[name]!.file = all.servers[name]!.file.replace(/^user default .*\n/m, former);
       // The old permissions alone cause no change.
