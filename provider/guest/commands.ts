@@ -3,6 +3,7 @@ import { createInterface } from "node:readline";
 import { pipeline } from "node:stream/promises";
 import { Readable, type Writable } from "node:stream";
 import type { NodeSSH } from "node-ssh";
+import pLimit from "p-limit";
 import type { ClientChannel } from "ssh2";
 import { CommandFailed, errorMessage } from "../errors";
 import { abortEnclosingWaits } from "../waiting";
@@ -22,6 +23,11 @@ const runTimeoutSeconds = 900;
 const persistentMaxAgeSeconds = 300;
 /** Extra time to wait for a command after its timeout, before the connection to the guest is destroyed. */
 const graceSeconds = 30;
+/**
+ * OpenSSH allows 10 sessions on one connection (`MaxSessions`). The rest are left for the lease, for persistent commands
+ * and for streams.
+ */
+const maxConcurrentCommands = 5;
 
 /** Runs a read-only command as root, and streams its output line by line until it exits or `until` is aborted. */
 export type RunWithStreamedOutput = (command: string, to: Writable, until: AbortSignal) => Promise<void>;
@@ -163,9 +169,11 @@ export function createSshGuest(ssh: NodeSSH, name: string, session: SshSessionSe
     if (hasConnectionDropped(ssh)) abortEnclosingWaits(error);
     throw error;
   };
+  const limit = pLimit(maxConcurrentCommands);
   const execute = async (seconds: number, command: string, stdin = "", displayCommand = command) =>
     stdoutOrThrow(
-      await runOnce(
+      await limit(
+        runOnce,
         ssh,
         rootCommandLine(session, seconds, requireCompleteInputScript(stdin) + command),
         stdin,

@@ -31,12 +31,26 @@ export const parseMajorVersion = (debianVersion: string): string | undefined =>
 export const parseUpstreamVersion = (version: string): string | undefined =>
   /^(?:\d+:)?(\d+(?:\.\d+)+)/.exec(version.trim())?.[1];
 
+/** The version queries that are in progress, by guest and package name. */
+const pendingQueries = new WeakMap<Guest, Map<string, Promise<string>>>();
+
+/**
+ * Reads a package's version, or joins a query that is in progress. All new members ask about each other at the same
+ * time, so the number of commands would otherwise grow with the square of the cluster's size.
+ */
+function readInstalledVersionShared(guest: Guest, name: string): Promise<string> {
+  const queries = pendingQueries.get(guest) ?? new Map<string, Promise<string>>();
+  const query = queries.get(name) ?? readInstalledVersion(guest, name).finally(() => queries.delete(name));
+  pendingQueries.set(guest, queries.set(name, query));
+  return query;
+}
+
 /** Returns the major version of a package on the first guest that has it. Unreachable guests are skipped. */
 export async function findInstalledMajorVersion(guests: Promise<Guest>[], name: string): Promise<string | undefined> {
   const versions = await Promise.all(
     guests.map((connecting) =>
       connecting.then(
-        (guest) => readInstalledVersion(guest, name),
+        (guest) => readInstalledVersionShared(guest, name),
         () => "",
       ),
     ),

@@ -80,6 +80,12 @@ describe("ssh", () => {
       equal(await it.probe("for i in $(seq 20000); do printf 'ä€😀'; done"), "ä€😀".repeat(20_000));
     });
 
+    it("all succeed when more start at once than sshd allows sessions", async () => {
+      const it = await guest();
+      const numbers = Array.from({ length: 30 }, (_, index) => `${index}\n`);
+      deepEqual(await Promise.all(numbers.map((number) => it.probe("sleep 0.3; cat", number))), numbers);
+    });
+
     it("run in bash, and end at the first error, also of an unset variable or inside a pipe", async () => {
       const it = await guest();
       equal(await it.probe("[[ a == a ]] && echo $BASH | sed 's,.*/,,'"), "bash\n");

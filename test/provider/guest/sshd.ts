@@ -49,12 +49,18 @@ export class Sshd {
         if (attempt.method === "publickey" && attempt.key.data.equals(wanted)) attempt.accept();
         else attempt.reject(["publickey"]);
       });
-      connection.on("session", (accept) =>
-        accept().on("exec", (acceptCommand, _reject, { command }) => {
-          this.commands.push(command);
-          run(box, command, acceptCommand());
-        }),
-      );
+      let sessions = 0;
+      connection.on("session", (accept, reject) => {
+        // OpenSSH's default for MaxSessions.
+        if (sessions === 10) return void reject();
+        sessions++;
+        accept()
+          .once("close", () => sessions--)
+          .on("exec", (acceptCommand, _reject, { command }) => {
+            this.commands.push(command);
+            run(box, command, acceptCommand());
+          });
+      });
       connection.on("tcpip", (accept, _reject, { destIP, destPort }) => {
         this.forwarded.push(`${destIP}:${destPort}`);
         const channel = accept();
