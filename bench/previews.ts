@@ -64,7 +64,8 @@ async function createSimulatedState(stack: Stack): Promise<string> {
     "--yes",
     "--skip-preview",
   );
-  return (await stack.pulumi(["stack", "export"])).stdout;
+  // The journal holds the members' names and ids in a secret, and each copy must change those too.
+  return (await stack.pulumi(["stack", "export", "--show-secrets"])).stdout;
 }
 
 /** Copies part of the first cluster's state for another cluster, with new names and ids. */
