@@ -259,7 +259,9 @@ describe("a Redis slot whose source fails during its migration", function () {
           async () => (await lab.self("db-1-2")).of === undefined || "it follows",
         );
         await lab.start("db-1-1");
-        await until("it to follow", async () => (await lab.self("db-1-1")).of !== undefined || "it does not");
+        await until("it to own no slots", async () => (await lab.self("db-1-1")).slots === "" || "it owns some");
+        // If it hears from the importing member first, it loses its slots in two steps and stays an empty primary.
+        if ((await lab.self("db-1-1")).of === undefined) await perform(cared(lab), "join", "db-1-1");
         if (build === "redis 7.0")
           await until(
             "the taker to know no owner",
