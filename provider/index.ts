@@ -32,7 +32,7 @@ const guardProvider: pulumi.dynamic.ResourceProvider = {
 };
 
 /**
- * What OpenStack reports about the flavors, images, networks, zones and quotas that a cluster needs. The checks skip
+ * OpenStack's data on the flavors, images, networks, zones and quotas that a cluster needs. The checks skip
  * anything that OpenStack did not report.
  */
 export interface CloudFacts {
@@ -53,7 +53,7 @@ export interface CloudFacts {
 /** The result of looking up a name: the resource, no match, several matches, or the reason why the lookup failed. */
 export type LookupResult<T> = T | "none" | "several" | { unasked: string };
 
-/** What the stack's previous state records about a cluster. It is mostly empty if Pulumi cannot provide that state. */
+/** A cluster's entries in the stack's previous state. They are mostly empty if Pulumi cannot provide that state. */
 export interface PreviousStackState {
   /** The name of the cluster's resource in the program. After a rename it differs from the cluster's name. */
   resource: string;
@@ -91,7 +91,7 @@ export interface RequirementsArgs {
   /** The inputs of the `Cluster` resource, so that they can be validated early. They are not stored. */
   document: Omit<ClusterArgs, "members" | "places" | "servers">;
   /**
-   * What OpenStack reports about flavors, images, networks and quotas. It is not stored, so that a change in the cloud
+   * OpenStack's data on flavors, images, networks and quotas. It is not stored, so that a change in the cloud
    * causes no diff.
    */
   facts: pulumi.Input<CloudFacts>;

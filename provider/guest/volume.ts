@@ -52,7 +52,7 @@ export interface VolumeMarker {
 
 export interface VolumeStatus extends VolumeMarker {
   /**
-   * What is on the volume:
+   * The volume's content:
    * - `absent`: the volume is not attached.
    * - `new`: it is blank, or this package formatted it but has not yet written the marker file.
    * - `ours`: its marker file names this member as the owner.

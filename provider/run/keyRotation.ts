@@ -8,7 +8,7 @@ import { describeAuthorizeKeyStep, describeRevokeKeyStep, isSamePublicKey } from
 import type { ServerUpdater } from "../cloud/serverUpdater";
 import type { Member } from "../planning/spec";
 
-/** What an SSH key rotation needs: the connections to the members, the cluster lock, and access to Nova. */
+/** The dependencies of an SSH key rotation: the connections to the members, the cluster lock, and access to Nova. */
 interface RotationDependencies {
   guests: GuestConnections;
   held: HeldLeases;

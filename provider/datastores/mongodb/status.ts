@@ -22,8 +22,8 @@ export interface ShardingState {
 }
 
 /**
- * What a running MongoDB server reports about itself and its replica set. Members of this cluster are listed by name,
- * and any other hosts by address.
+ * The state of a running MongoDB server and its replica set, as the server reports it. Members of this cluster are
+ * listed by name, and any other hosts by address.
  */
 export interface ServerReportedState {
   /**

@@ -14,7 +14,7 @@ export const shortTimeoutSeconds = 120;
  */
 export const noProgressTimeoutSeconds = 1800;
 
-/** What each responding server reports about itself and its cluster, by member name. */
+/** The server and cluster state that each responding server reports, by member name. */
 export type ServerViews = Map<string, ServerView>;
 
 /** Queries the servers of the given members in parallel. Members that do not respond are omitted. */

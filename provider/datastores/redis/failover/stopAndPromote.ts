@@ -43,7 +43,7 @@ interface StopConditions {
   save: (stop: MemberStopContext) => Promise<void>;
   /** Refuses if clients still depend on this member. Returns the server replies that it used, which may be none. */
   refuseIfNeeded: (stop: MemberStopContext) => Promise<ServerViews>;
-  /** What the server does if it cannot save its data at shutdown. */
+  /** The server's behaviour if it cannot save its data at shutdown. */
   unsaved: "keep running" | "stop anyway";
 }
 
