@@ -39,7 +39,7 @@ describe("a Valkey cluster on real guests", function () {
     await fixture.setConfig({ shards: 3 });
     match(
       await fixture.refused(["up", "--yes", "--skip-preview"]),
-      /refused: cannot move keys to a member that lacks the memory for them\. Seen: sessions-[123]-[12] would need \d+ MiB, and its limit is \d+ MiB.*raise `maxMemory` first, in a separate `pulumi up`/s,
+      /refused: cannot move keys to a member that lacks the memory for them\. Seen: sessions-[123]-[12] would need \d+ MiB, and its limit is \d+ MiB.*first give the members more memory \(`maxMemory` or `flavor`\) in a separate `pulumi up`/s,
     );
     deepEqual(await fixture.servers(), four);
     await fixture.setConfig({ shards: 4, maxMemory: "256mb" });
