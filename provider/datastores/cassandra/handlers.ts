@@ -1,6 +1,7 @@
 import { observeDataVolume } from "../../guest/volume";
 import { moveOldDataAside } from "../../member/dataDirectory";
 import { mountDataVolume } from "../../member/prepare";
+import { withStagedSettings } from "../../member/stagedSettings";
 import { memberNamesOf } from "../../planning/spec";
 import { setUpSuperuserRoles } from "./accounts";
 import { dataPath } from "./configuration";
@@ -10,7 +11,7 @@ import { stopAndKeepStopped, decommissionAndStop } from "./leave";
 import { cleanupNeededFlagFile } from "./observe";
 import type { Action } from "./plan";
 import { configureMember, installCassandra, type ActionHandler } from "./prepare";
-import { rebuildMemberServer, resizeMemberServer, restartMember } from "./restart";
+import { rebuildMemberServer, resizeMemberServer, restartMember, stagedRestart } from "./restart";
 import { bootstrapRing, markMemberAsJoined, startMember } from "./start";
 import {
   runFullRepair,
@@ -48,8 +49,8 @@ export const handlersByAction: Record<Action, ActionHandler> = {
   join: joinRing,
   remove: removeDeadNode,
   tidy: cleanUpAfterJoins,
-  restart: restartMember,
-  resize: resizeMemberServer,
+  restart: withStagedSettings(restartMember, stagedRestart),
+  resize: withStagedSettings(resizeMemberServer, stagedRestart),
   rebuild: rebuildMemberServer,
   leave: decommissionAndStop,
   hold: stopAndKeepStopped,

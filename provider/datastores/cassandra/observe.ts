@@ -15,6 +15,7 @@ import {
   printInstallStatusScript,
   printPackageNotOnHoldScript,
 } from "../../member/observe";
+import { newestVersionShellWord } from "../../member/stagedSettings";
 import { hasTuning, printTuningStatusScript } from "../../member/tuning/service";
 import { isPackageUpgradeApplied, printLastUpgradeHashScript } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
@@ -224,10 +225,10 @@ async function observeSoftware(guest: Guest, cluster: CassandraContext, member: 
         printLastUpgradeHashScript,
         printTuningStatusScript,
         retryServiceCheckScript,
-        `echo "options=$(base64 -w 0 ${cassandraYamlPath} 2>/dev/null)"`,
+        `echo "options=$(base64 -w 0 ${newestVersionShellWord(cassandraYamlPath)} 2>/dev/null)"`,
         `echo "rack=$(base64 -w 0 ${rackPropertiesFile} 2>/dev/null)"`,
         `echo "running=$(head -n 1 ${runningConfigSnapshotPath} 2>/dev/null)"`,
-        printCertificateStatusScript(configDirectory, cassandraYamlPath, "Certificates of the authority"),
+        printCertificateStatusScript(configDirectory, newestVersionShellWord(cassandraYamlPath), "Certificates of the authority"),
       ].join("\n"),
     ),
   );

@@ -12,6 +12,7 @@ import { addAptSource } from "../../guest/aptSources";
 import { isUnitDown, readUnitState } from "../../guest/unit";
 import { observeDataVolume } from "../../guest/volume";
 import { installDatabasePackages } from "../../member/prepare";
+import { readNewestVersion, writeConfigurationFile } from "../../member/stagedSettings";
 import { configureTuning } from "../../member/tuning/service";
 import type { Step } from "../../planning/step";
 import type { Member } from "../../planning/spec";
@@ -21,6 +22,8 @@ import {
   internodePort,
   cassandraYamlPath,
   renderCassandraYaml,
+  renderConfigHashLine,
+  runningConfigSnapshotPath,
   requiredAptPackages,
   clientPort,
   rackPropertiesFile,
@@ -36,7 +39,7 @@ import type { Action } from "./plan";
 import { tuningProfile } from "./tuning";
 import { refuseUnusableOptions } from "./refusals";
 import { seedsForMember } from "./seeds";
-import { installSystemdUnit, systemdUnitName } from "./unit";
+import { installSystemdUnit, renderUnit, systemdUnitName, unitFilePath } from "./unit";
 
 /** A function that performs one step on one member. */
 export type ActionHandler = (cluster: CassandraContext, member: Member, step: Step<Action>) => Promise<void>;
@@ -110,15 +113,19 @@ export async function writeAndApplySettings(
   await guest.write(rackPropertiesFile, renderRackProperties(spec.options, member.name), file);
   const text = renderCassandraYaml(spec, member, authority, seeds);
   const isRunning = !isUnitDown(await readUnitState(guest, systemdUnitName));
-  // Write the file last, so that the next run applies the live settings again if this one is interrupted.
+  const started = await guest.probe(sh`head -n 1 ${runningConfigSnapshotPath} 2>/dev/null || true`);
+  const isStaged = isRunning && started.trim() !== renderConfigHashLine(spec.options);
   if (isRunning) await applyLiveSettings(guest, text);
-  const wrote = await guest.write(cassandraYamlPath, text, file);
+  if (await writeConfigurationFile(guest, unitFilePath, renderUnit(spec.options.heap, member.address), { isStaged }))
+    await guest.run("systemctl daemon-reload");
+  // Write cassandra.yaml last, so that the next run repeats all of this if this one is interrupted.
+  const wrote = await writeConfigurationFile(guest, cassandraYamlPath, text, { ...file, isStaged });
   if (wrote && isRunning) await guest.run(`${nodetoolCommand("reloadseeds")} || true`);
 }
 
 /** Applies changed settings to a running server with `nodetool`, where possible. `text` is the new cassandra.yaml. */
 async function applyLiveSettings(guest: Guest, text: string): Promise<void> {
-  const previous = await guest.probe(sh`cat ${cassandraYamlPath} 2>/dev/null || true`);
+  const previous = await readNewestVersion(guest, cassandraYamlPath);
   const changes = nodetoolArgsForChanges(parseCassandraYaml(previous), parseCassandraYaml(text)).map((args) =>
     nodetoolCommand(...args),
   );

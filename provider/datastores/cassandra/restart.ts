@@ -1,8 +1,18 @@
 import { allMemberNames } from "../../member/runContext";
+import type { StagedRestart } from "../../member/stagedSettings";
 import { downloadPendingUpgrade } from "../../member/upgrade";
+import { cassandraYamlPath } from "./configuration";
+import type { CassandraContext } from "./cql";
 import { configureMember, installationTargets, type ActionHandler } from "./prepare";
 import { waitForHealthyRing, findMembersAcceptingClients, findServingMembers } from "./gates";
-import { startMember, drainAndStop } from "./start";
+import { startAndWaitForRing, startMember, drainAndStop } from "./start";
+import { systemdUnitName, unitFilePath } from "./unit";
+
+/** The files that a restart installs, and the start that follows if the previous files have to be restored. */
+export const stagedRestart: StagedRestart<CassandraContext> = {
+  targets: () => ({ unit: systemdUnitName, files: [unitFilePath, cassandraYamlPath] }),
+  start: startAndWaitForRing,
+};
 
 /**
  * Restarts Cassandra on a member, once all other members are up. Any pending resize or package upgrade is applied while

@@ -78,6 +78,12 @@ export const startMember: ActionHandler = async (cluster, member) => {
   await refuseIfVersionDiffersFromCluster(cluster, member, serverPackage);
   await clearMemberStoppedMark(guest, cluster.spec.owner, member);
   await writeAndApplySettings(cluster, member);
+  await startAndWaitForRing(cluster, member);
+};
+
+/** Starts a member with the data and the settings that it has, and waits until the ring sees it as up. */
+export async function startAndWaitForRing(cluster: CassandraContext, member: Member): Promise<void> {
+  const guest = await cluster.guest(member.name);
   await startServer(guest);
   await waitForStart(guest);
   const others = allMemberNames(cluster).filter((name) => name !== member.name);
@@ -87,7 +93,7 @@ export const startMember: ActionHandler = async (cluster, member) => {
   await waitForHealthyRing(cluster, listeningNames, guest, {
     except: others.filter((name) => !listeningNames.includes(name)),
   });
-};
+}
 
 /** Waits until a server has replayed its commit log and accepts clients. It times out only if disk activity stops. */
 const waitForStart = (guest: Guest): Promise<void> =>

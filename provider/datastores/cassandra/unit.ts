@@ -14,6 +14,7 @@ import { heapSizeInMib } from "./options";
 import { installStartRetryService } from "./retryService";
 
 export const systemdUnitName = `${serverPackage.name}.service`;
+export const unitFilePath = `/etc/systemd/system/${systemdUnitName}`;
 /** The file with JVM options for a single start. It is under /run, so a reboot removes it. */
 export const oneTimeJvmOptionsFile = "/run/datastores/once";
 
@@ -33,7 +34,7 @@ const minProcessorsOption = "$$([ $$(nproc) -gt 2 ] || echo -Dcassandra.availabl
  * Returns the text of Cassandra's systemd unit. It replaces Apache's init script, which does not report readiness. The
  * unit stays `activating` until the client port opens. A joining member opens that port only after streaming.
  */
-const unitText = (heap: string | undefined, address: string): string => `[Unit]
+export const renderUnit = (heap: string | undefined, address: string): string => `[Unit]
 Description=Apache Cassandra
 After=network-online.target
 Wants=network-online.target
@@ -58,12 +59,14 @@ WantedBy=multi-user.target
 `;
 
 /**
- * Installs Cassandra's systemd unit, without affecting a running server. It also installs:
+ * Installs Cassandra's systemd unit, without affecting a running server. An existing unit file is kept: it holds the
+ * heap size, so it changes together with cassandra.yaml. This function also installs:
  * - The start guard, which lets Cassandra start only on the member's own data volume.
  * - The retry service, which starts Cassandra again if it failed to start at boot.
  */
 export async function installSystemdUnit(cluster: CassandraContext, guest: Guest, address: string): Promise<void> {
-  await guest.write(`/etc/systemd/system/${systemdUnitName}`, unitText(cluster.spec.options.heap, address));
+  if ((await guest.probe(sh`ls ${unitFilePath} 2>/dev/null || true`)) === "")
+    await guest.write(unitFilePath, renderUnit(cluster.spec.options.heap, address));
   const snapshotOptions = `mkdir -p /run/datastores; cp ${cassandraYamlPath} ${runningConfigSnapshotPath}`;
   await installStartGuard(guest, systemdUnitName, {
     server: serverPackage.name,

@@ -12,6 +12,7 @@ import {
   printInstallStatusScript,
   printPackageNotOnHoldScript,
 } from "../../member/observe";
+import { newestVersionShellWord } from "../../member/stagedSettings";
 import { hasTuning, printTuningStatusScript } from "../../member/tuning/service";
 import { isPackageUpgradeApplied, printLastUpgradeHashScript } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
@@ -250,6 +251,7 @@ async function observeSoftware(
 > {
   const { spec, authority } = cluster;
   const vendor = guest.vendor;
+  const optionsFile = newestVersionShellWord(vendor.optionsFile);
   const missing = await findMissingPackages(guest, vendor.packages);
   const output = await guest.probe(
     [
@@ -259,8 +261,8 @@ async function observeSoftware(
       printLastUpgradeHashScript,
       printTuningStatusScript,
       printRecoveryStatusScript(guest, spec, member),
-      `echo "options=$(base64 -w 0 ${vendor.optionsFile} 2>/dev/null)"`,
-      printCertificateStatusScript(certificateDirectory, vendor.optionsFile, "Certificates of the authority"),
+      `echo "options=$(base64 -w 0 ${optionsFile} 2>/dev/null)"`,
+      printCertificateStatusScript(certificateDirectory, optionsFile, "Certificates of the authority"),
       `echo "dropped=$(tr '\\n' ' ' 2>/dev/null <${removedCaChecksumsFile})"`,
       `[ ! -e ${runningOptionsFile} ] || { echo ---; cat ${runningOptionsFile}; }`,
     ].join("\n"),

@@ -55,6 +55,10 @@ export function renderConfigFileHeader(
   return `# settings ${sha256(JSON.stringify(reasons))}`;
 }
 
+/** Checks whether a server that was started with the config file `started` needs no restart. */
+export const runsWithDesiredSettings = (started: string, options: Options, member: string): boolean =>
+  started.split("\n")[0] === renderConfigFileHeader(options, member);
+
 /** Renders the config file for a member's mongod or mongos. The body is JSON, which is also valid YAML. */
 export function renderServerConfigFile(
   { members, options }: ClusterSpec<Options>,

@@ -2,6 +2,7 @@ import { waitUntil } from "../../waiting";
 import { sh } from "../../guest/shell";
 import { moveOldDataAside } from "../../member/dataDirectory";
 import { mountDataVolume } from "../../member/prepare";
+import { withStagedSettings } from "../../member/stagedSettings";
 import { updateUserPasswords } from "./accounts";
 import { dataDirectoryPath, routerStopMarkerFile } from "./configuration";
 import { drainShard } from "./drain";
@@ -12,7 +13,7 @@ import type { Action } from "./plan";
 import { configureMember, installMongoDb, type ActionHandler } from "./prepare";
 import { forceReplicaSetRecovery } from "./recover";
 import { replicaSetMembersOf } from "./replication";
-import { rebuildMemberServer, resizeMemberServer, restartMember } from "./restart";
+import { rebuildMemberServer, resizeMemberServer, restartMember, stagedRestart } from "./restart";
 import { memberHasDataVolume } from "./roles";
 import { addShard, setFeatureCompatibilityVersion, pauseBalancer, resumeBalancer } from "./sharding";
 import { runReadCommands } from "./mongosh";
@@ -66,8 +67,8 @@ export const handlersByAction: Record<Action, ActionHandler> = {
   join: joinReplicaSet,
   add: addShard,
   pause: pauseBalancer,
-  restart: restartMember,
-  resize: resizeMemberServer,
+  restart: withStagedSettings(restartMember, stagedRestart),
+  resize: withStagedSettings(resizeMemberServer, stagedRestart),
   rebuild: rebuildMemberServer,
   resume: resumeBalancer,
   drain: drainShard,

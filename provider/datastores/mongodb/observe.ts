@@ -15,6 +15,7 @@ import {
   type ObservedVolume,
   type UnusableVolumeStatus,
 } from "../../member/observe";
+import { newestVersionShellWord } from "../../member/stagedSettings";
 import { hasTuning, printTuningStatusScript } from "../../member/tuning/service";
 import { isPackageUpgradeApplied, printLastUpgradeHashScript } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
@@ -201,10 +202,10 @@ async function observeInstallation(guest: Guest, cluster: MongoDbContext, member
         printPackageNotOnHoldScript(families),
         printLastUpgradeHashScript,
         printTuningStatusScript,
-        `echo "options=$(base64 -w 0 ${serverConfigFile} 2>/dev/null)"`,
+        `echo "options=$(base64 -w 0 ${newestVersionShellWord(serverConfigFile)} 2>/dev/null)"`,
         `echo "running=$(head -n 1 ${startupConfigSnapshotFile} 2>/dev/null)"`,
         `[ -s ${keyFile} ] || echo keyless=yes`,
-        printCertificateStatusScript(configDirectory, serverConfigFile, "Certificates of the authority"),
+        printCertificateStatusScript(configDirectory, newestVersionShellWord(serverConfigFile), "Certificates of the authority"),
       ].join("\n"),
     ),
   );

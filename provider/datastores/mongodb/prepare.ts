@@ -16,6 +16,7 @@ import { sh } from "../../guest/shell";
 import { addAptSource } from "../../guest/aptSources";
 import { readUnitState } from "../../guest/unit";
 import { installDatabasePackages } from "../../member/prepare";
+import { writeConfigurationFile } from "../../member/stagedSettings";
 import { configureTuning } from "../../member/tuning/service";
 import type { Step } from "../../planning/step";
 import type { Member } from "../../planning/spec";
@@ -26,6 +27,8 @@ import {
   keyFile,
   serverConfigFile,
   renderServerConfigFile,
+  runsWithDesiredSettings,
+  startupConfigSnapshotFile,
   type MongoDbContext,
 } from "./configuration";
 import { getOrCreateSharedKey } from "./keyFile";
@@ -83,11 +86,14 @@ chown ${owner} ${certificateKeyFile}.new; mv ${certificateKeyFile}.new ${certifi
   const text = renderServerConfigFile(cluster.spec, member, authority);
   await refuseInvalidOptions(guest, text);
   await configureTuning(guest, tuningProfile(cluster.spec.options));
-  await guest.write(serverConfigFile, text, { mode: "600", owner });
+  const isRunning = (await readUnitState(guest, unit)) === "active";
+  const started = await guest.probe(sh`cat ${startupConfigSnapshotFile} 2>/dev/null || true`);
+  const isStaged = isRunning && !runsWithDesiredSettings(started, cluster.spec.options, member.name);
+  await writeConfigurationFile(guest, serverConfigFile, text, { mode: "600", owner, isStaged });
   const needsCertificateReload =
     isNewCertificate ||
     (await guest.probe(`${certificatesLoadedShellCondition(configDirectory)} || echo unread`)) !== "";
-  if (needsCertificateReload && (await readUnitState(guest, unit)) === "active") {
+  if (needsCertificateReload && isRunning) {
     await runCommand(guest, { rotateCertificates: 1 });
     await waitUntilCertificateIsServed(guest, authority, [`-connect ${hostAndPortOf(member)}`], {
       folder: configDirectory,

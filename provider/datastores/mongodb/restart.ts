@@ -1,13 +1,14 @@
 import { readUnitState } from "../../guest/unit";
+import type { StagedRestart } from "../../member/stagedSettings";
 import { downloadPendingUpgrade } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
-import type { MongoDbContext } from "./configuration";
+import { serverConfigFile, type MongoDbContext } from "./configuration";
 import { waitForHealthyReplicaSet } from "./healthChecks";
 import { configureMember, type ActionHandler } from "./prepare";
 import { memberHasDataVolume } from "./roles";
 import { pingWithoutLogin } from "./mongosh";
 import { startMemberWithExistingData, stopServer } from "./start";
-import { softwareForMember } from "./vendor";
+import { softwareForMember, systemdUnitOf } from "./vendor";
 import { stepDown } from "./votes";
 
 /**
@@ -21,6 +22,12 @@ async function stopSafely(cluster: MongoDbContext, member: Member): Promise<void
   }
   await stopServer(await cluster.guest(member.name));
 }
+
+/** The file that a restart installs, and the start that follows if the previous file has to be restored. */
+export const stagedRestart: StagedRestart<MongoDbContext> = {
+  targets: (_, { name }) => ({ unit: systemdUnitOf(name), files: [serverConfigFile] }),
+  start: (cluster, member) => startMemberWithExistingData(cluster, member, { do: "start", on: [member.name] }),
+};
 
 /** Restarts a member to apply its new settings, its new flavor or a package upgrade. */
 export const restartMember: ActionHandler = async (cluster, member, step) => {

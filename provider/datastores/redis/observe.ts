@@ -13,6 +13,7 @@ import {
   printInstallStatusScript,
   printPackageNotOnHoldScript,
 } from "../../member/observe";
+import { newestVersionShellWord } from "../../member/stagedSettings";
 import { hasTuning, printTuningStatusScript } from "../../member/tuning/service";
 import { isPackageUpgradeApplied, printLastUpgradeHashScript } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
@@ -300,6 +301,7 @@ async function observeSoftware(
   member: Member,
 ): Promise<Omit<HostStatus, "mounted" | "hasHadData" | "left"> & { current: boolean; running: string }> {
   const { spec, authority, passwords } = cluster;
+  const newestConfigFile = newestVersionShellWord(configFile);
   const missing = await findMissingPackages(guest, requiredPackages(spec.options));
   const output = await guest.probe(
     [
@@ -307,9 +309,9 @@ async function observeSoftware(
       printPackageNotOnHoldScript(packageNamePrefixes),
       printLastUpgradeHashScript,
       printTuningStatusScript,
-      `echo "options=$(grep -v '^user default ' ${configFile} 2>/dev/null | sha256sum | cut -d ' ' -f 1)"`,
-      `echo "client=$(grep '^user default ' ${configFile} 2>/dev/null | sha256sum | cut -d ' ' -f 1)"`,
-      printCertificateStatusScript(configDirectory, configFile, "authority"),
+      `echo "options=$(grep -v '^user default ' ${newestConfigFile} 2>/dev/null | sha256sum | cut -d ' ' -f 1)"`,
+      `echo "client=$(grep '^user default ' ${newestConfigFile} 2>/dev/null | sha256sum | cut -d ' ' -f 1)"`,
+      printCertificateStatusScript(configDirectory, newestConfigFile, "authority"),
       `echo ---; cat ${runningSettingsFile} 2>/dev/null || true`,
     ].join("\n"),
   );

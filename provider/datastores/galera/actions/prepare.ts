@@ -23,6 +23,7 @@ import { addAptSource } from "../../../guest/aptSources";
 import { isUnitDown } from "../../../guest/unit";
 import { allMemberNames } from "../../../member/runContext";
 import { installDatabasePackages } from "../../../member/prepare";
+import { readNewestVersion, writeConfigurationFile } from "../../../member/stagedSettings";
 import { configureTuning } from "../../../member/tuning/service";
 import { versionToInstall } from "../../../member/versions";
 import type { Step } from "../../../planning/step";
@@ -187,18 +188,18 @@ export async function applyConfiguration(
   await guest.write("/etc/cloud/cloud.cfg.d/99-datastore.cfg", "manage_etc_hosts: false\n");
   await guest.write("/etc/hosts", renderHostsFile(spec));
   const { optionsFile } = guest.vendor;
-  const before = await readFileOrEmpty(guest, optionsFile);
+  const before = await readNewestVersion(guest, optionsFile);
   const options = renderOptionsFile(spec, member, trust.authority, before);
   await prepareFoldersAndTimeZone(guest, before, options, before === "" ? await readPeerOptions(cluster, member) : "");
   await alignDefaultsWithOtherMembers(cluster, member, (await wsrepStatusOf(guest)) !== undefined);
   await throwIfOptionsAreInvalid(cluster, guest, before, options);
   // A setting that the user has removed returns to its derived value, so that value must be in place first.
   await configureTuning(guest, tuningProfileOfMember(spec, member.name));
-  const wasApplied = await applyToRunningServer(guest, member, { before, options, ...trust });
+  const outcome = await applyToRunningServer(guest, member, { before, options, ...trust });
   // The options file is written after everything above, so an up-to-date file proves that all of that was done.
-  await writeOptions(guest, optionsFile, options);
+  await writeConfigurationFile(guest, optionsFile, options, { ...optionsFileAccess, isStaged: outcome === "needs restart" });
   await markCertificatesLoaded(guest, certificateDirectory);
-  return wasApplied;
+  return outcome !== "not running";
 }
 
 /** The configuration change to apply to a running server. */
@@ -213,30 +214,30 @@ interface ConfigurationChange {
 }
 
 /**
- * Applies the dynamic settings to a running server, and reloads its certificates for new connections. Returns false if
- * the server is down or unresponsive.
+ * Applies the dynamic settings to a running server, and reloads its certificates for new connections. An unresponsive
+ * server counts as not running.
  */
 async function applyToRunningServer(
   guest: GaleraGuest,
   member: Member,
   { before, options, authority, isNewCertificate }: ConfigurationChange,
-): Promise<boolean> {
+): Promise<"applied" | "needs restart" | "not running"> {
   const state = await databaseUnitState(guest);
   const running = (await readFileOrEmpty(guest, runningOptionsFile)) || before;
   if (!(await wsrepStatusOf(guest))) {
     // The caller overwrites the options file next, so record which options the unresponsive server is still using.
     if (!isUnitDown(state)) await writeOptions(guest, runningOptionsFile, running);
-    return false;
+    return "not running";
   }
   await executeSqlAsRoot(
     guest,
     guest.vendor.name === "percona" ? reloadPerconaCertificatesSql : reloadMariadbCertificatesSql,
   );
-  await applyRuntimeSettings(guest, running, options);
+  const restartOnlySettings = await applyRuntimeSettings(guest, running, options);
   const endpoints = [`-starttls mysql -connect ${member.address}:3306`, `-connect ${member.address}:4567`];
   if (isNewCertificate || !before.includes(sha256(trustBundleOf(authority))))
     await waitUntilCertificateIsServed(guest, authority, endpoints, { folder: certificateDirectory });
-  return true;
+  return restartOnlySettings.length > 0 ? "needs restart" : "applied";
 }
 
 /**
@@ -264,21 +265,22 @@ async function readPeerOptions(cluster: GaleraContext, { name }: Member): Promis
   );
   if (peer === undefined) return "";
   const guest = await connectToMember(cluster, peer);
-  return readFileOrEmpty(guest, guest.vendor.optionsFile);
+  return readNewestVersion(guest, guest.vendor.optionsFile);
 }
 
 const readFileOrEmpty = (guest: GaleraGuest, file: string): Promise<string> =>
   guest.probe(sh`cat ${file} 2>/dev/null || true`);
+const optionsFileAccess = { mode: "640", owner: "root:mysql" };
 const writeOptions = (guest: GaleraGuest, file: string, text: string): Promise<boolean> =>
-  guest.write(file, text, { mode: "640", owner: "root:mysql" });
+  guest.write(file, text, optionsFileAccess);
 
 /**
- * Applies the settings that a running server can change without a restart.
+ * Applies the settings that a running server can change without a restart, and returns the names of the others.
  *
  * The new values are written to `runningOptionsFile` first, because a setting may make the server refuse all further
  * connections. A later run can then tell from that file which setting has to be reverted.
  */
-async function applyRuntimeSettings(guest: GaleraGuest, running: string, options: string): Promise<void> {
+async function applyRuntimeSettings(guest: GaleraGuest, running: string, options: string): Promise<string[]> {
   const restartOnlySettings = await settingsNeedingRestart(guest, changedSettings(running, options));
   await writeOptions(guest, runningOptionsFile, optionsAfterDynamicChanges(running, options, restartOnlySettings));
   await applyDynamicSettings(guest, running, options).catch((error) => {
@@ -288,6 +290,7 @@ async function applyRuntimeSettings(guest: GaleraGuest, running: string, options
       );
     guest.log(`${errorMessage(error)}. The setting takes effect after the restart`);
   });
+  return restartOnlySettings;
 }
 
 /**

@@ -2,6 +2,7 @@ import { TimedOut } from "../../../errors";
 import { recordDataVersionScript } from "../../../guest/guard";
 import { awaitAndLogReconfiguration } from "../../../guest/unresponsive";
 import { allMemberNames } from "../../../member/runContext";
+import { withStagedSettings } from "../../../member/stagedSettings";
 import { runOneMemberAtATime, memoizePerStep } from "../../../member/stepCoordination";
 import { downloadPendingUpgrade } from "../../../member/upgrade";
 import type { Step } from "../../../planning/step";
@@ -29,6 +30,7 @@ import { databaseUnitState, wsrepStatusOf } from "../sql";
 import { startWithoutBootstrapScript, startSingleMemberCluster } from "./start";
 import { stopDatabase } from "./stop";
 import { writeUpgradeInfoScript } from "../upgrade/tables";
+import { vendors } from "../vendors/vendor";
 import { connectToMember, type GaleraGuest } from "../guest";
 
 /**
@@ -39,7 +41,7 @@ import { connectToMember, type GaleraGuest } from "../guest";
  * login.
  */
 export const restartMember: ActionHandler = async (cluster, member, step) => {
-  if (step?.argument !== "locked") return stopAndStart(cluster, member, step);
+  if (step?.argument !== "locked") return restartWithStagedOptions(cluster, member, step);
   const guest = await connectToMember(cluster, member.name);
   if (!(await tryRestoreRootLogin(guest, cluster.passwords)))
     await restartToResetRootLogin(guest, () => stopAndStart(cluster, member, step));
@@ -74,6 +76,15 @@ const stopAndStart: ActionHandler = async (cluster, member, step = { do: "restar
   await rejoinCluster(cluster, member, step, { present, isSilent });
   if (failure) throw failure;
 };
+
+const restartWithStagedOptions: ActionHandler = withStagedSettings(stopAndStart, {
+  targets({ spec }: GaleraContext) {
+    const { unit, optionsFile } = vendors[spec.options.vendor];
+    return { unit, files: [optionsFile] };
+  },
+  start: (cluster, member) =>
+    allMemberNames(cluster).length > 1 ? joinMemberToCluster(cluster, member) : startSingleMemberCluster(cluster, member),
+});
 
 /** Starts a member that was just stopped, and waits until it is back in the cluster with the `present` members. */
 async function rejoinCluster(

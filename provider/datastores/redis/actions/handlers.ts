@@ -1,9 +1,10 @@
+import { withStagedSettings } from "../../../member/stagedSettings";
 import { mountDataVolume } from "../../../member/prepare";
 import { bootstrapCluster } from "./bootstrap";
 import { stopMemberAndKeepStopped } from "./hold";
 import { joinMemberToCluster } from "./join";
 import { removeMemberFromCluster } from "./leave";
-import { rebuildMemberServer, resizeMemberServer, restartMember } from "./maintenance";
+import { rebuildMemberServer, resizeMemberServer, restartMember, stagedRestart } from "./maintenance";
 import { moveSlots } from "../slots/move";
 import type { Action } from "../plan";
 import { configureMember, installRedisPackages, updateClientAclUser, type ActionHandler } from "./prepare";
@@ -35,8 +36,8 @@ export const handlersByAction: Record<Action, ActionHandler> = {
   move,
   promote: promoteReplica,
   leave: removeMemberFromCluster,
-  restart: restartMember,
-  resize: resizeMemberServer,
+  restart: withStagedSettings(restartMember, stagedRestart),
+  resize: withStagedSettings(resizeMemberServer, stagedRestart),
   rebuild: rebuildMemberServer,
   hold: stopMemberAndKeepStopped,
   verify: verifyMemberHealth,

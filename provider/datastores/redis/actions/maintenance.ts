@@ -4,6 +4,7 @@ import { parseMajorVersion, readInstalledVersion } from "../../../guest/packages
 import { sh } from "../../../guest/shell";
 import { awaitAndLogReconfiguration } from "../../../guest/unresponsive";
 import { allMemberNames } from "../../../member/runContext";
+import type { StagedRestart } from "../../../member/stagedSettings";
 import { downloadPendingUpgrade } from "../../../member/upgrade";
 import { waitForClusterAgreement } from "../cluster/agreement";
 import {
@@ -14,11 +15,12 @@ import {
   type ServerViews,
 } from "../cluster/polling";
 import { queryServer, type RedisContext } from "../cluster/client";
-import { vendorPackagesAndUser } from "../settings/configuration";
+import { configFile, vendorPackagesAndUser } from "../settings/configuration";
 import { waitForReplicasToResync, waitUntilSynced } from "../failover/replication";
 import { findSelfNode } from "../cluster/nodes";
 import { applyConfiguration, configureSystemdUnit, serverPackages, type ActionHandler } from "./prepare";
 import { connectedReplicasOf } from "./stopChecks";
+import { startMember } from "./start";
 import { stopServerSafely } from "../failover/stopAndPromote";
 
 /** Restarts a member to apply pending settings or a package upgrade. */
@@ -36,6 +38,12 @@ export const restartMember: ActionHandler = async (cluster, member, step) => {
   if (step.do === "resize") await cluster.resize!(member);
   await startAndWaitForShard(cluster, await cluster.guest(member.name), before);
   if (failure) throw failure;
+};
+
+/** The file that a restart installs, and the start that follows if the previous file has to be restored. */
+export const stagedRestart: StagedRestart<RedisContext> = {
+  targets: ({ spec }) => ({ unit: serverPackages(spec.options).unit, files: [configFile] }),
+  start: (cluster, member) => startMember(cluster, member, { do: "start", on: [member.name] }),
 };
 
 /**

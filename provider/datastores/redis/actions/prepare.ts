@@ -8,6 +8,7 @@ import type { Guest } from "../../../guest/guest";
 import { excludeFromUnattendedUpgrades, excludeFromNeedrestart } from "../../../guest/packages";
 import { sh } from "../../../guest/shell";
 import { installDatabasePackages } from "../../../member/prepare";
+import { readNewestVersion, stagedPathOf, writeConfigurationFile } from "../../../member/stagedSettings";
 import { configureTuning } from "../../../member/tuning/service";
 import type { UpgradablePackages } from "../../../member/upgrade";
 import type { Step } from "../../../planning/step";
@@ -25,6 +26,7 @@ import {
   configDirectory,
   configHeaderLineCount,
   adminAndReplicaUsersPerCa,
+  canApplySettingsLive,
   configFile,
   renderConfigFile,
   requiredPackages,
@@ -154,7 +156,10 @@ export async function applyConfiguration(cluster: RedisContext, member: Member, 
       await waitForNewCertificate(guest, member, authority);
   }
   // Write the file only after the running server has the settings. A later run skips this step if the file is current.
-  const wrote = await guest.write(configFile, text, { mode: "600", owner });
+  const isStaged = view !== undefined && !canApplySettingsLive(spec.options, await readRunningSettings(guest));
+  // A revoked password must not return at a reboot.
+  if (isStaged) await rewriteClientAclUser(cluster, guest, configFile);
+  const wrote = await writeConfigurationFile(guest, configFile, text, { mode: "600", owner, isStaged });
   // If the server restarted after it received the settings, it read the old file, and no observation would detect that.
   if (view && wrote && (await readInvocationId()) !== invocationId) return applyConfiguration(cluster, member, step);
   await markCertificatesLoaded(guest, configDirectory);
@@ -176,8 +181,7 @@ async function configureRunningServer(
   if (warning !== undefined) guest.log(warning);
   // Record the new settings first. A setting may make the server unreachable, and the next observation must then show
   // which settings to revert.
-  const running = await guest.probe(sh`cat ${runningSettingsFile} 2>/dev/null || true`);
-  await guest.write(runningSettingsFile, updatedRunningSettings(options, running));
+  await guest.write(runningSettingsFile, updatedRunningSettings(options, await readRunningSettings(guest)));
   const { replica } = adminAndReplicaUsersPerCa(authority)[0]!;
   const commands = [
     ...limitCommands(info, options),
@@ -193,6 +197,9 @@ async function configureRunningServer(
     );
 }
 
+const readRunningSettings = (guest: Guest): Promise<string> =>
+  guest.probe(sh`cat ${runningSettingsFile} 2>/dev/null || true`);
+
 /** The settings that point to the server's TLS files. */
 const certificateFiles = {
   "tls-ca-cert-file": `${configDirectory}/ca.pem`,
@@ -202,8 +209,7 @@ const certificateFiles = {
 
 /** Returns whether the server's configuration file was written for the currently trusted CAs. */
 async function isConfiguredForAuthorities(guest: Guest, authority: CertificateAuthority): Promise<boolean> {
-  const count = await guest.probe(sh`grep -c ${sha256(trustBundleOf(authority))} ${configFile} 2>/dev/null || true`);
-  return count.trim() === "1";
+  return (await readNewestVersion(guest, configFile)).includes(sha256(trustBundleOf(authority)));
 }
 
 /** Waits until a running server presents its new certificate on both ports. */
@@ -254,8 +260,17 @@ export const updateClientAclUser: ActionHandler = async (cluster, { name }) => {
       guest,
       runWriteCommands(guest, authority, [setUserCommand(["default", defaultUserAclRules(passwords, spec.options)])]),
     );
-  await guest.write(configFile, text, { mode: "600", owner: `${user}:${user}` });
+  for (const file of [configFile, stagedPathOf(configFile)]) await rewriteClientAclUser(cluster, guest, file);
 };
+
+/** Updates the clients' ACL user in one version of the configuration file, if that version exists. */
+async function rewriteClientAclUser({ spec, passwords }: RedisContext, guest: Guest, file: string): Promise<void> {
+  const { user } = vendorPackagesAndUser(spec.options);
+  const previous = await guest.probe(sh`cat ${file} 2>/dev/null || true`);
+  if (previous === "") return;
+  const text = replaceDefaultUserAclLine(previous, defaultUserAclLine(passwords, spec.options));
+  await guest.write(file, text, { mode: "600", owner: `${user}:${user}` });
+}
 
 /**
  * Updates the clients' ACL user if it still has the default permissions of an earlier version of this package. The
