@@ -2,7 +2,7 @@ import { Refused } from "../../errors";
 import { waitUntil } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { isUnitConfirmedStopped, readUnitState } from "../../guest/unit";
+import { isUnitConfirmedStopped, readLastJournalLines, readUnitState } from "../../guest/unit";
 import { allMemberNames } from "../../member/runContext";
 import { adviceOnRecreatingMember } from "../../planning/versions";
 import { heartbeatFile, clientPort } from "./configuration";
@@ -158,6 +158,6 @@ export async function throwIfServerExited(guest: Guest): Promise<void> {
       `if other members kept running, replace this member: ${adviceOnRecreatingMember}. Only if all members went down together, run \`sudo rm ${heartbeatFile}\` on each of them, then run \`pulumi up\` again`,
     );
   throw new Error(
-    `Cassandra on ${guest.name} exited: ${log.trim() || "its journal shows no error"}. Check \`sudo journalctl -u ${systemdUnitName}\` on that member, fix the cause, and run \`pulumi up\` again`,
+    `Cassandra on ${guest.name} exited: ${log.trim() || (await readLastJournalLines(guest, systemdUnitName))}. Check \`sudo journalctl -u ${systemdUnitName}\` on that member, fix the cause, and run \`pulumi up\` again`,
   );
 }

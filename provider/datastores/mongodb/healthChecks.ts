@@ -2,7 +2,7 @@ import { isConnectionLost, errorMessage } from "../../errors";
 import { waitUntil } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { isUnitConfirmedStopped, readUnitState } from "../../guest/unit";
+import { isUnitConfirmedStopped, readLastJournalLines, readUnitState } from "../../guest/unit";
 import { memberNamesOf } from "../../planning/spec";
 import { summarizeMembers } from "../../member/status";
 import { memberNameOfHost, type MongoDbContext } from "./configuration";
@@ -150,6 +150,6 @@ export async function throwIfServerExited(guest: Guest): Promise<void> {
     sh`journalctl -q -o cat -n 400 -u ${unit} | grep -E ${errorPattern} | grep -vE ${noisePattern} | tail -n 2 | cut -c -500 || true`,
   );
   throw new Error(
-    `MongoDB on ${guest.name} has exited: ${log.trim() || "its journal shows no cause"}. Check \`sudo journalctl -u ${unit}\` on that member, fix the cause, and run \`pulumi up\` again`,
+    `MongoDB on ${guest.name} has exited: ${log.trim() || (await readLastJournalLines(guest, unit))}. Check \`sudo journalctl -u ${unit}\` on that member, fix the cause, and run \`pulumi up\` again`,
   );
 }

@@ -1,6 +1,7 @@
 import { waitUntil, type WaitOptions, type ProgressCounters } from "../../../waiting";
 import { parseKeyValues } from "../../../guest/shell";
 import { measureVolumeIo } from "../../../guest/traffic";
+import { readLastJournalLines } from "../../../guest/unit";
 import { mountPoint, readVolumeUsage } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
 import type { RunContext } from "../../../member/runContext";
@@ -210,7 +211,11 @@ export async function throwIfStartFailed(
   const log = await guest.probe(
     `journalctl -q -o cat -n 60 -u ${guest.vendor.unit} | grep -E 'ERROR|not started|Failed|^([^ ]*/)?(mariadbd|mysqld): ' | grep -v 'mysql.plugin table' | tail -n 10 || true`,
   );
-  const cause = log.trim() === "" ? `result ${Result}` : log.trim().split("\n").join(" | ");
+  // systemd's own lines about the failure match the pattern too, and do not name a cause.
+  const hasCause = /ERROR|not started|(mariadbd|mysqld): /.test(log);
+  const cause = hasCause
+    ? log.trim().split("\n").join(" | ")
+    : `result ${Result}; ${await readLastJournalLines(guest, guest.vendor.unit)}`;
   const details = `${await donorErrors()}${await fullVolumeAdvice(guest)}`;
   throw new Error(
     `${guest.vendor.title} failed to start on ${guest.name}: ${cause}${details === "" ? corruptionAdvice(guest, cause) : details}`,
