@@ -1,10 +1,9 @@
 import { Readable, type Writable } from "node:stream";
 import { datastoreByName } from "../provider/datastores";
 import { Refused } from "../provider/errors";
-import type { Guest } from "../provider/guest/guest";
-import { acquireLeases } from "../provider/guest/lease";
 import type { Outputs } from "../provider/document/inputs";
-import { findClusterOfMember, connectToStoredCluster } from "./stack";
+import { withMemberLease } from "./memberLease";
+import { findClusterOfMember } from "./stack";
 
 type Logger = (line: string) => void;
 
@@ -46,32 +45,6 @@ export async function streamStatements(
 async function* prepend(text: string, input: AsyncGenerator<Buffer>): AsyncGenerator<Buffer> {
   if (text !== "") yield Buffer.from(text);
   yield* input;
-}
-
-/** Locks a member while an action runs, so that no `pulumi up` interferes. The lock is a lease, so it can expire. */
-async function withMemberLease<Result>(
-  clusters: Outputs[],
-  member: string,
-  log: Logger,
-  action: (connection: ReturnType<typeof connectToStoredCluster>, guest: Guest) => Promise<Result>,
-): Promise<Result> {
-  const state = findClusterOfMember(clusters, member);
-  const connection = connectToStoredCluster(state, log);
-  try {
-    const guest = await connection.guests.reach(member);
-    const memberLease = await acquireLeases(
-      [guest],
-      connection.cluster.run,
-      `${state.owner.project}/${state.owner.stack}: client ${member}`,
-    );
-    try {
-      return await action(connection, guest);
-    } finally {
-      await memberLease.release();
-    }
-  } finally {
-    await connection.guests.close();
-  }
 }
 
 /** The interval between progress lines for a long input, in milliseconds. */

@@ -84,8 +84,10 @@ interface Actions<Options, Action extends string> {
   pauseRecovery?(cluster: RunContext<Options>, member: Member): Promise<void>;
 }
 
-/** The datastore-specific parts of the `status` and `client` CLI commands. */
+/** The datastore-specific parts of the `status`, `client` and `set-aside` CLI commands. */
 interface Commands<Options> {
+  /** The directory on the volume that holds a member's data. */
+  dataDirectory: string;
   /** Returns a member's row for the `status` command. Changes nothing. */
   report(cluster: RunContext<Options>, member: Member): Promise<MemberStatusRow>;
   /** Runs the user's database command as the administrator, and returns its output. */

@@ -56,6 +56,8 @@ export const transferFlushedShellCondition = (transferFile: string, root: string
  * member that clients write to.
  */
 export const allowUnverifiedStartScript = sh`mkdir -p /run/datastores; touch /run/datastores/let-start`;
+/** Shell command that undoes `allowUnverifiedStartScript`. */
+export const forbidUnverifiedStartScript = "rm -f /run/datastores/let-start";
 
 /** The start conditions and start hooks of a datastore's systemd unit. */
 export interface StartGuardOptions {

@@ -22,8 +22,7 @@ export async function measureDiskUsage(
 }
 
 /**
- * Renames the data directory of a member that was removed from the cluster, so that the member can join again as a new
- * member. Also deletes `stateFiles`, the files outside that directory that describe the old data.
+ * Renames the data directory of a stopped member, so that the member can join its cluster without data. Also deletes `stateFiles`, the files outside that directory that describe the old data.
  */
 export async function moveOldDataAside(
   cluster: RunContext,

@@ -1,5 +1,5 @@
 import { Refused } from "../errors";
-import { adviceOnRecreatingMember } from "../planning/versions";
+import { adviceOnResyncingMember } from "../planning/remedies";
 import { memberNamesFromStatuses, memberNamesWhere, statusesWhere, type MemberStatus, type Statuses } from "./status";
 import type { Membership } from "./membership";
 
@@ -106,7 +106,7 @@ export function checkNoDataMissing<Status extends MemberStatus & { data?: boolea
   const remedies = [
     "attach the volume that holds its data",
     otherHolders.length > 0
-      ? `If that volume is lost, ${adviceOnRecreatingMember}`
+      ? `If that volume is lost, ${adviceOnResyncingMember(missingData.length === 1 ? missingData[0]![0] : undefined)}`
       : "If that volume is lost, restore a backup into a new cluster",
     leavingNames.length > 0 &&
       `If the member is being removed, delete only its server and list it in forget: ${JSON.stringify(leavingNames)}`,

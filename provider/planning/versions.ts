@@ -1,4 +1,5 @@
 import { Refused } from "../errors";
+import { adviceOnRecreatingMember } from "./remedies";
 import type { Step } from "./step";
 import type { PendingServerChanges } from "./spec";
 
@@ -163,10 +164,6 @@ function refuseUnsupportedUpgrade(to: string, withVersions: VersionsByMember, up
       : "revert `version` to its previous value",
   );
 }
-
-/** The instructions for recreating a member, so that it copies all data from the other members. */
-export const adviceOnRecreatingMember =
-  "delete the member's server and volume (`openstack server delete`, `openstack volume delete`), then run `pulumi refresh` and `pulumi up` to copy all data from the other members";
 
 const newestOf = (versions: string[]): string =>
   versions.reduce((best, each) => (isOlderVersion(best, each) ? each : best));

@@ -4,7 +4,7 @@ import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { isUnitConfirmedStopped, readLastJournalLines, readUnitState } from "../../guest/unit";
 import { allMemberNames } from "../../member/runContext";
-import { adviceOnRecreatingMember } from "../../planning/versions";
+import { adviceOnResyncingMember } from "../../planning/remedies";
 import { heartbeatFile, clientPort } from "./configuration";
 import type { CassandraContext } from "./cql";
 import { readRing, countSchemaAndMajorVersions, type ClusterInfo } from "./nodetool";
@@ -155,7 +155,7 @@ export async function throwIfServerExited(guest: Guest): Promise<void> {
     throw new Refused(
       "cannot start a member that was down for longer than gc_grace_seconds, because deleted rows could reappear",
       `Cassandra on ${guest.name} exited: ${log.trim()}`,
-      `if other members kept running, replace this member: ${adviceOnRecreatingMember}. Only if all members went down together, run \`sudo rm ${heartbeatFile}\` on each of them, then run \`pulumi up\` again`,
+      `if other members kept running, replace this member: ${adviceOnResyncingMember(guest.name)}. Only if all members went down together, run \`sudo rm ${heartbeatFile}\` on each of them, then run \`pulumi up\` again`,
     );
   throw new Error(
     `Cassandra on ${guest.name} exited: ${log.trim() || (await readLastJournalLines(guest, systemdUnitName))}. Check \`sudo journalctl -u ${systemdUnitName}\` on that member, fix the cause, and run \`pulumi up\` again`,

@@ -1,4 +1,5 @@
 import type { Datastore } from "../datastore";
+import { dataPath } from "./configuration";
 import { actionApprovalRules } from "./approval";
 import { statusWithPendingChange } from "./change";
 import { findUnknownSettings } from "./unknownSettings";
@@ -27,5 +28,5 @@ export const cassandra: Datastore<Options, Status, Action> = {
   plan: planClusterChanges,
   disruption: { maxUnavailable: maxUnavailableMembers },
   actions: { handlers: handlersByAction, approval: actionApprovalRules },
-  cli: { report: reportMemberStatus, command: runCqlCommand, stdinCommand: cqlStdinCommand },
+  cli: { dataDirectory: dataPath, report: reportMemberStatus, command: runCqlCommand, stdinCommand: cqlStdinCommand },
 };

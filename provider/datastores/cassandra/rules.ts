@@ -14,7 +14,8 @@ import {
   type Statuses as StatusesOf,
 } from "../../member/status";
 import type { Membership as BaseMembership } from "../../member/membership";
-import { adviceOnRecreatingMember, type MajorUpgrade } from "../../planning/versions";
+import { adviceOnResyncingMember } from "../../planning/remedies";
+import { type MajorUpgrade } from "../../planning/versions";
 import {
   maxReplicationFactor,
   describeMembers,
@@ -162,7 +163,7 @@ const checkSafeToBootstrap: Rule = ({ counted, staying }) => {
   return new Refused(
     "cannot bootstrap a new ring while another member is running or has data",
     describeMembers(counted),
-    `bring back a member of the ring that ${memberNamesFromStatuses(holders).join(", ")} belonged to, by starting its server or attaching its volume. To discard the data instead, delete the servers and volumes of ${memberNamesFromStatuses(holders).join(", ")} with \`openstack server delete\` and \`openstack volume delete\`. Then run \`pulumi refresh\` and \`pulumi up\``,
+    `bring back a member of the ring that ${memberNamesFromStatuses(holders).join(", ")} belonged to, by starting its server or attaching its volume. To start with an empty ring instead, stop Cassandra on ${memberNamesFromStatuses(holders).join(", ")}, and run \`npx pulumi-openstack-datastores set-aside MEMBER\` for each. Then run \`pulumi refresh\` and \`pulumi up\``,
   );
 };
 
@@ -233,7 +234,7 @@ const checkAtMostOneOrphan: Rule = ({ counted, staying }) => {
   return new Refused(
     "cannot add several members that have data but are unknown to the running ring",
     `${describeMembers(counted)}; the ring of ${running} does not include ${memberNamesFromStatuses(orphans).join(", ")}`,
-    `decide which data is correct; \`sudo nodetool status\` on ${running} shows the running ring. To keep the running ring, do this for each stopped member, one at a time: ${adviceOnRecreatingMember}. To keep the stopped members' data, run \`sudo systemctl stop cassandra\` on each running member, and move that member's /var/lib/datastore/cassandra aside`,
+    `decide which data is correct; \`sudo nodetool status\` on ${running} shows the running ring. To keep the running ring, do this for each stopped member, one at a time: ${adviceOnResyncingMember()}. To keep the stopped members' data, run \`sudo systemctl stop cassandra\` on each running member, and move that member's /var/lib/datastore/cassandra aside`,
   );
 };
 

@@ -1,4 +1,5 @@
 import type { Datastore } from "../datastore";
+import { dataPath } from "./settings/configuration";
 import { actionApprovalRules } from "./approval";
 import { checkRoomForLogs } from "./capacity";
 import { statusWithPendingChange } from "./change";
@@ -38,7 +39,7 @@ export const galera: Datastore<Options, Status, Action> = {
     approval: actionApprovalRules,
     pauseRecovery: pauseAutomaticRecovery,
   },
-  cli: {
+  cli: { dataDirectory: dataPath,
     report: reportMemberStatus,
     command: (cluster, guest, statementWords) =>
       runSqlFromCli(cluster, toGaleraGuest(guest, vendors[cluster.spec.options.vendor]), statementWords),

@@ -1,5 +1,5 @@
 import { Refused } from "../../errors";
-import { adviceOnRecreatingMember } from "../../planning/versions";
+import { adviceOnRecreatingMember } from "../../planning/remedies";
 import type { RecoveryDecision } from "../../planning/spec";
 import { wasDataAbandonedByOperator, refusalSuggestingForcedRecovery } from "./recovery/decision";
 import {

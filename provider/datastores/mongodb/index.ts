@@ -1,4 +1,5 @@
 import type { Datastore } from "../datastore";
+import { dataDirectoryPath } from "./configuration";
 import { actionApprovalRules } from "./approval";
 import { statusWithPendingChange } from "./change";
 import { hostRequirements } from "./requirements";
@@ -26,5 +27,5 @@ export const mongodb: Datastore<Options, Status, Action> = {
   plan: planClusterChanges,
   disruption: { maxUnavailable: maxUnavailableMembers },
   actions: { handlers: handlersByAction, approval: actionApprovalRules },
-  cli: { report: reportMemberStatus, command: evalInMongosh },
+  cli: { dataDirectory: dataDirectoryPath, report: reportMemberStatus, command: evalInMongosh },
 };

@@ -1,4 +1,5 @@
 import type { Datastore } from "../datastore";
+import { dataPath } from "./settings/configuration";
 import { actionApprovalRules } from "./approval";
 import { checkDataFitsInMemory } from "./capacity";
 import { statusWithPendingChange } from "./change";
@@ -30,5 +31,5 @@ export const redis: Datastore<Options, Status, Action> = {
   plan: planClusterChanges,
   disruption: { maxUnavailable: maxUnavailableMembers, checkReplaceable: checkServersCanBeReplaced },
   actions: { handlers: handlersByAction, approval: actionApprovalRules },
-  cli: { report: reportMemberStatus, command: runCliCommand },
+  cli: { dataDirectory: dataPath, report: reportMemberStatus, command: runCliCommand },
 };

@@ -1,4 +1,5 @@
 import type { Datastore } from "../datastore";
+import { databasePath } from "./layout";
 import { actionApprovalRules } from "./approval";
 import { statusWithPendingChange } from "./change";
 import { hostRequirements } from "./requirements";
@@ -26,5 +27,5 @@ export const vertica: Datastore<Options, Status, Action> = {
   plan: planClusterChanges,
   disruption: { maxUnavailable: maxUnavailableMembers },
   actions: { handlers: handlersByAction, approval: actionApprovalRules },
-  cli: { report: reportMemberStatus, command: runSqlCommand, stdinCommand: sqlStdinCommand },
+  cli: { dataDirectory: databasePath, report: reportMemberStatus, command: runSqlCommand, stdinCommand: sqlStdinCommand },
 };

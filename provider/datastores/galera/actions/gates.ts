@@ -5,6 +5,7 @@ import { readLastJournalLines } from "../../../guest/unit";
 import { mountPoint, readVolumeUsage } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
 import type { RunContext } from "../../../member/runContext";
+import { adviceOnResyncingMember } from "../../../planning/remedies";
 import { findSlowWrite, describeSlowWrite, type SlowWrite } from "../report/slowWrites";
 import type { Options } from "../options";
 import { isServingWsrepState } from "../status";
@@ -228,7 +229,7 @@ export async function throwIfStartFailed(
  */
 const corruptionAdvice = ({ name }: GaleraGuest, cause: string): string =>
   cause.includes("Plugin 'InnoDB' registration as a STORAGE ENGINE failed")
-    ? `. Way forward: if a setting is the cause, revert it in \`configuration\`. If the data is corrupt and other members have a copy, delete the server and the volume of ${name}, then run \`pulumi refresh\` and \`pulumi up\``
+    ? `. Way forward: if a setting is the cause, revert it in \`configuration\`. If the data is corrupt and other members have a copy, ${adviceOnResyncingMember(name)}`
     : "";
 
 /** Returns advice if the member's volume is full. The server's own errors rarely name that as the cause. */

@@ -1,6 +1,7 @@
 import { CommandFailed, errorMessage, Refused } from "../../../errors";
 import { parseMajorVersion, readInstalledVersion } from "../../../guest/packages";
-import { isOlderVersion, adviceOnRecreatingMember } from "../../../planning/versions";
+import { adviceOnRecreatingMember } from "../../../planning/remedies";
+import { isOlderVersion } from "../../../planning/versions";
 import type { Member } from "../../../planning/spec";
 import type { GaleraContext } from "../actions/gates";
 import { isNonZeroUuid, type Status } from "../status";
