@@ -48,10 +48,15 @@ export function planCluster<Options, Status extends MemberStatus, Action extends
  * all members must trust the same CAs.
  */
 function deferredMembers(
-  { members, canary, authorities = defaultCaNames, pending = noServerChanges }: DesiredClusterState,
+  { members, canary, version, authorities = defaultCaNames, pending = noServerChanges }: DesiredClusterState,
   observed: Record<string, MemberStatus>,
   { resuming }: RolloutState,
 ): string[] {
   if (!canary || isRotatingAuthorities(authorities, observed)) return [];
-  return (resuming ? membersWaitingForCanaryOnResume : membersWaitingForCanary)(members, observed, pending);
+  const hasOtherVersion = (status: MemberStatus) =>
+    "installed" in status && version !== undefined && (status.version ?? version) !== version;
+  const statuses = Object.fromEntries(
+    Object.entries(observed).map(([name, status]) => [name, hasOtherVersion(status) ? { ...status, current: false } : status]),
+  );
+  return (resuming ? membersWaitingForCanaryOnResume : membersWaitingForCanary)(members, statuses, pending);
 }

@@ -17,8 +17,8 @@ export const printMajorVersionScript = (name: string): string =>
   `${printInstalledVersionScript(name)} | sed -En 's/^([0-9]+:)?([0-9]+[.][0-9]+).*/\\2/p'`;
 
 /** Returns a shell command that prints apt's candidate version of a package, or nothing if no source offers it. */
-export const printCandidateVersionScript = (name: string): string =>
-  sh`LC_ALL=C apt-cache policy ${name} | sed -n 's/^ *Candidate: *\\([^ (]\\)/\\1/p'`;
+export const printCandidateVersionScript = (name: string, preferences?: string): string =>
+  sh`LC_ALL=C apt-cache ${[...(preferences ? ["-o", `Dir::Etc::Preferences=${preferences}`] : []), "policy"]} ${name} | sed -n 's/^ *Candidate: *\\([^ (]\\)/\\1/p'`;
 
 /** Returns the major version in a Debian version, such as `10.11` for `1:10.11.6-0+deb12u1`, or undefined. */
 export const parseMajorVersion = (debianVersion: string): string | undefined =>
@@ -121,6 +121,8 @@ export async function excludeFromNeedrestart(guest: Guest, unit: string): Promis
   );
 }
 
+export const aptPreferencesFile = "/etc/apt/preferences.d/99-datastore";
+
 /**
  * Pins packages to one version in apt's preferences. `names` may contain apt patterns.
  *
@@ -129,7 +131,7 @@ export async function excludeFromNeedrestart(guest: Guest, unit: string): Promis
  */
 export const pinPackageVersion = (guest: Guest, names: string[], version: string): Promise<boolean> =>
   guest.write(
-    "/etc/apt/preferences.d/99-datastore",
+    aptPreferencesFile,
     `Package: ${names.join(" ")}\nPin: version ${version}\nPin-Priority: 990\n`,
   );
 

@@ -4,6 +4,7 @@ import {
   planMajorUpgrades,
   installSteps,
   addUpgradeNotesToRebuilds,
+  describeUpgrade,
   type MajorUpgrade,
   type UpgradePaths,
 } from "../planning/versions";
@@ -51,6 +52,21 @@ export const isAwaitingRebuild = (
   name: string,
 ): boolean => name in pending.rebuild && !down.toRebuild.includes(name);
 
+/**
+ * Checks whether the rolling restart must include a running member for a change other than its settings: a resize, a
+ * rebuild or a major upgrade.
+ */
+export const hasPendingServerChange = (
+  { pending, upgrades }: Pick<PlanContext<unknown>, "pending" | "upgrades">,
+  name: string,
+): boolean => name in pending.resize || name in pending.rebuild || name in upgrades;
+
+/** Checks whether a running member will be stopped to get the packages of a new major version, on the same image. */
+export const isAwaitingInPlaceUpgrade = (
+  { pending, upgrades, observed }: Pick<PlanContext<MemberStatus>, "pending" | "upgrades" | "observed">,
+  name: string,
+): boolean => name in upgrades && !(name in pending.rebuild) && observed[name]?.is !== "down";
+
 /** The datastore-specific input of `planHostPreparation`. */
 interface HostPreparation<Status> {
   /** The members whose hosts must be prepared. */
@@ -75,7 +91,10 @@ export function planHostPreparation<Status extends MemberStatus>(
   const { desired, counted, upgrades, pending, idle: down } = context;
   const toInstall = memberNamesWhere(
     guests,
-    ({ installed, unheld }, name) => (!installed || unheld === true) && !isAwaitingRebuild(context, name),
+    ({ installed, unheld, version }, name) =>
+      (!installed || unheld === true || (version ?? desired.version) !== (desired.version ?? version)) &&
+      !isAwaitingRebuild(context, name) &&
+      !isAwaitingInPlaceUpgrade(context, name),
   );
   const unmounted = memberNamesWhere(guests, ({ mounted }) => !mounted);
   return [
@@ -96,6 +115,9 @@ export function planHostPreparation<Status extends MemberStatus>(
   ];
 }
 
+/** The actions of a rolling update that all datastores share. */
+export type RestartAction = "restart" | "resize" | "rebuild" | "install" | "mount" | "configure";
+
 /**
  * Returns one list of restart steps for each of the given members.
  * - Normally the list is a single restart step.
@@ -106,7 +128,7 @@ export const planRestartStepsPerMember = <Action extends string>(
   on: string[],
   { upgrades, pending: { resize, rebuild } }: Pick<PlanContext<unknown>, "upgrades" | "pending">,
   rejoinSteps: (name: string) => Step<Action>[],
-): Step<Action | "restart" | "resize" | "rebuild" | "install" | "mount" | "configure">[][] =>
+): Step<Action | RestartAction>[][] =>
   on.map((name) => {
     if (rebuild[name] !== undefined)
       return [
@@ -119,5 +141,27 @@ export const planRestartStepsPerMember = <Action extends string>(
       ];
     return [
       resize[name] === undefined ? { do: "restart", on: [name] } : { do: "resize", on: [name], note: resize[name] },
+    ];
+  });
+
+/**
+ * Like `planRestartStepsPerMember`, for a datastore that can get a new major version on the same image. Such an upgrade
+ * stops the member, replaces its packages, and ends with `rejoinSteps`. A pending resize follows it.
+ */
+export const planUpdateStepsPerMember = <Action extends string>(
+  on: string[],
+  context: Pick<PlanContext<unknown>, "upgrades" | "pending">,
+  rejoinSteps: (name: string) => Step<Action>[],
+): Step<Action | RestartAction | "shutdown">[][] =>
+  on.map((name) => {
+    const { upgrades, pending } = context;
+    const restart = planRestartStepsPerMember([name], context, rejoinSteps).flat();
+    if (!(name in upgrades) || name in pending.rebuild) return restart;
+    return [
+      { do: "shutdown", on: [name], note: describeUpgrade(upgrades[name]) },
+      ...installSteps([name], upgrades),
+      { do: "configure", on: [name] },
+      ...rejoinSteps(name),
+      ...restart.filter((step) => step.do === "resize"),
     ];
   });

@@ -53,10 +53,11 @@ export function isPackageUpgradeApplied(
   return desired === undefined || upgraded === desired;
 }
 
-/** Adds the apt source from the `packages` option, if it is set. */
-export async function addConfiguredAptSource(guest: Guest, { spec }: RunContext): Promise<void> {
+/** Adds the apt source from the `packages` option, if it is set. Returns whether it is. */
+export async function addConfiguredAptSource(guest: Guest, { spec }: RunContext): Promise<boolean> {
   const { packages } = (spec.options ?? {}) as { packages?: AptSource };
   if (packages) await addAptSource(guest, packages);
+  return packages !== undefined;
 }
 
 /**
@@ -116,17 +117,20 @@ async function installLatest(
   unit: string,
   upgradeHash: string,
 ): Promise<Error | undefined> {
-  const blockStartDropIn = `/run/systemd/system/${unit}.d/upgrade.conf`;
-  await runAptScript(
-    guest,
-    // Packages start their servers when installed. Prevent that, because the restart step must control the start.
-    sh`
-mkdir -p ${dirname(blockStartDropIn)}; printf '[Service]\\nExecCondition=/bin/false\\n' >${blockStartDropIn}; systemctl daemon-reload
-apt-mark unhold ${names} >/dev/null
+  const script = sh`apt-mark unhold ${names} >/dev/null
 ${aptGetCommand} -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold install --only-upgrade ${names} && echo ${upgradeHash} >${upgradeMarkerFile}
-apt-mark hold ${names} >/dev/null
-rm -f ${blockStartDropIn}; systemctl daemon-reload`,
-    1800,
-  );
+apt-mark hold ${names} >/dev/null`;
+  await runAptScript(guest, withStartBlocked(unit, script), 1800);
   return (await readUpgradeMarker(guest)) === upgradeHash ? undefined : buildAptFailureError(guest, "upgrade", names);
+}
+
+/** Wraps a script that installs packages. Packages start their servers, but only a step may do that. */
+export function withStartBlocked(unit: string, script: string): string {
+  const dropIn = `/run/systemd/system/${unit}.d/upgrade.conf`;
+  return [
+    "",
+    sh`mkdir -p ${dirname(dropIn)}; printf '[Service]\\nExecCondition=/bin/false\\n' >${dropIn}; systemctl daemon-reload`,
+    script,
+    sh`rm -f ${dropIn}; systemctl daemon-reload`,
+  ].join("\n");
 }

@@ -65,6 +65,6 @@ export function refuseIfWrongMajorVersion(
   throw new Refused(
     "cannot use a major version of the database other than the cluster's `version`",
     `${observed}, but ${desired} is required`,
-    "set `image` to an image whose package sources offer that version. Or set `version` to the version that the image offers. For a new cluster, you can also omit `version`",
+    "set `packages` to a source that offers that version, or `image` to an image whose sources do. Or set `version` to the version that is offered. For a new cluster, you can also omit `version`",
   );
 }

@@ -7,7 +7,7 @@ import { noServerChanges, type PendingServerChanges } from "./spec";
  * does not count, because that member is already out of service.
  */
 export const takesMemberOutOfService = ({ do: action, argument }: Pick<Step, "do" | "argument">): boolean =>
-  ["restart", "resize", "rebuild"].includes(action) && argument !== "idle" && argument !== "silent";
+  ["restart", "resize", "rebuild", "shutdown"].includes(action) && argument !== "idle" && argument !== "silent";
 
 /** The status fields that a rollout reads. All datastores have them. */
 interface RolloutStatus {

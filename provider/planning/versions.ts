@@ -10,6 +10,8 @@ import type { PendingServerChanges } from "./spec";
 export interface UpgradePaths {
   document: string;
   to: Record<string, string[]>;
+  /** Set if the vendor's own repository has each version, so that an upgrade needs no other image. */
+  inPlace?: true;
 }
 
 /** A member's installed major version, and the major version that last opened its data. */
@@ -47,7 +49,7 @@ export interface MajorUpgrade {
   to: string;
 }
 
-const describeUpgrade = (upgrade: MajorUpgrade | undefined): string | undefined =>
+export const describeUpgrade = (upgrade: MajorUpgrade | undefined): string | undefined =>
   upgrade && `${upgrade.from} to ${upgrade.to}`;
 
 /** Compares major versions numerically, so that 9.1 is older than 10.11. */
@@ -83,7 +85,7 @@ function describeVersions(members: VersionsByMember, desired: string | undefined
  * from the previous `version` argument (see `sourceVersion`). Throws `Refused` for:
  * - a downgrade;
  * - an upgrade path that the vendor does not support;
- * - a version change without a new image.
+ * - a version change without a new image, if the packages come from the image's distribution.
  */
 export function planMajorUpgrades(
   desired: string | undefined,
@@ -101,12 +103,12 @@ export function planMajorUpgrades(
   const to = desired ?? versions[0];
   if (to === undefined) return {};
   const withVersions = members.filter(([, status]) => sourceVersion(status) !== undefined);
-  refuseDowngrade(to, withVersions, members, rebuild);
+  refuseDowngrade(to, withVersions, members, (name) => upgradePaths.inPlace === true || name in rebuild);
   refuseUnsupportedUpgrade(to, withVersions, upgradePaths);
   const withoutImage = withVersions.filter(
     ([name, { version }]) => version !== undefined && version !== to && !(name in rebuild),
   );
-  if (withoutImage.length > 0)
+  if (withoutImage.length > 0 && !upgradePaths.inPlace)
     throw new Refused(
       "cannot change `version` without changing `image`",
       describeVersions(withoutImage, to),
@@ -118,20 +120,19 @@ export function planMajorUpgrades(
 
 /**
  * Refuses to run an older database version on data that a newer version has opened. Both the desired version and the
- * installed version must be new enough. The installed version does not matter if the server is about to be rebuilt from
- * a new image.
+ * installed version must be new enough. The installed version does not matter if the plan replaces the packages.
  */
 function refuseDowngrade(
   to: string,
   withVersions: VersionsByMember,
   members: VersionsByMember,
-  rebuild: PendingServerChanges["rebuild"],
+  getsNewPackages: (name: string) => boolean,
 ): void {
   const downgraded = withVersions.filter(([name, status]) => {
     const { version } = status;
     const source = sourceVersion(status)!;
     return (
-      isOlderVersion(to, source) || (version !== undefined && isOlderVersion(version, source) && !(name in rebuild))
+      isOlderVersion(to, source) || (version !== undefined && isOlderVersion(version, source) && !getsNewPackages(name))
     );
   });
   if (downgraded.length === 0) return;

@@ -11,6 +11,7 @@ import type { Action } from "./plan";
  */
 export const actionApprovalRules: ApprovalRules<Action> = {
   ...commonApprovalRules,
+  shutdown: approvalRequiredUnlessResuming,
   // A member starts on its own data, as it does at a boot.
   start: approvalNeverRequired,
   repair: approvalNeverRequired,

@@ -11,7 +11,7 @@ import { stopAndKeepStopped, decommissionAndStop } from "./leave";
 import { cleanupNeededFlagFile } from "./observe";
 import type { Action } from "./plan";
 import { configureMember, installCassandra, type ActionHandler } from "./prepare";
-import { rebuildMemberServer, resizeMemberServer, restartMember, stagedRestart } from "./restart";
+import { rebuildMemberServer, shutDownForUpgrade, resizeMemberServer, restartMember, stagedRestart } from "./restart";
 import { bootstrapRing, markMemberAsJoined, startMember } from "./start";
 import {
   runFullRepair,
@@ -52,6 +52,7 @@ export const handlersByAction: Record<Action, ActionHandler> = {
   restart: withStagedSettings(restartMember, stagedRestart),
   resize: withStagedSettings(resizeMemberServer, stagedRestart),
   rebuild: rebuildMemberServer,
+  shutdown: shutDownForUpgrade,
   leave: decommissionAndStop,
   hold: stopAndKeepStopped,
   upgrade: upgradeSstables,

@@ -1,4 +1,4 @@
-import { planContextOf, planHostPreparation, planRestartStepsPerMember } from "../../member/planContext";
+import { hasPendingServerChange, isAwaitingInPlaceUpgrade, planContextOf, planHostPreparation, planUpdateStepsPerMember } from "../../member/planContext";
 import { memberNamesWhere } from "../../member/status";
 import { groupMembersForPlanning } from "../../member/membership";
 import {
@@ -44,6 +44,8 @@ export type Action =
   | "restart"
   | "resize"
   | "rebuild"
+  /** Downloads the packages of a new major version, and then stops the member so that they can be installed. */
+  | "shutdown"
   | "leave"
   | "hold"
   | "upgrade"
@@ -128,7 +130,8 @@ function planStarts(returning: string[], { desired, serving }: PlanContext): Ste
  * Returns placeholder steps, so that the preview lists the actions that may follow once the ring is running. The
  * placeholders name no members, because those are not known until then.
  */
-function announceRest({ staying, leaving, pending }: PlanContext): Step<Action>[] {
+function announceRest(context: PlanContext): Step<Action>[] {
+  const { staying, leaving, pending } = context;
   const isAny = (predicate: (status: Status, name: string) => boolean) =>
     memberNamesWhere(staying, predicate).length > 0;
   return buildPlaceholderSteps({
@@ -137,6 +140,7 @@ function announceRest({ staying, leaving, pending }: PlanContext): Step<Action>[
     restart: isAny((status) => status.is === "up" && !status.current),
     resize: isAny(({ is }, name) => is !== "down" && name in pending.resize),
     rebuild: isAny(({ is }, name) => is !== "down" && name in pending.rebuild),
+    shutdown: isAny((_, name) => isAwaitingInPlaceUpgrade(context, name)),
     leave: leaving.some(([, status]) => status.is !== "down" || (status.data && !status.left)),
   });
 }
@@ -257,16 +261,15 @@ function planCleanups({ staying, serving, joining }: PlanContext): Step<"tidy">[
 
 /** Restarts, resizes or rebuilds the serving members that need it, one at a time and in rack order. */
 function planRestarts(context: PlanContext): Step<Action>[] {
-  const { staying, pending } = context;
-  const waiting = runningMembers(staying)
+  const waiting = runningMembers(context.staying)
     .filter(
-      ([name, status]) => isServing(status) && (!status.current || name in pending.resize || name in pending.rebuild),
+      ([name, status]) => isServing(status) && (!status.current || hasPendingServerChange(context, name)),
     )
     .sort(([, a], [, b]) => a.rack.localeCompare(b.rack))
     .map(([name]) => name);
   const startSteps = (name: string): Step<Action>[] => [{ do: "start", on: [name] }];
   const rounds = batchRollingUpdateSteps(
-    planRestartStepsPerMember(waiting, context, startSteps).map((round) => [round]),
+    planUpdateStepsPerMember(waiting, context, startSteps).map((round) => [round]),
     1,
     [],
   );

@@ -8,10 +8,9 @@ import {
   excludeFromNeedrestart,
 } from "../../guest/packages";
 import { sh } from "../../guest/shell";
-import { addAptSource } from "../../guest/aptSources";
 import { isUnitDown, readUnitState } from "../../guest/unit";
 import { observeDataVolume } from "../../guest/volume";
-import { installDatabasePackages } from "../../member/prepare";
+import { installDatabasePackages, type PackageInstallation } from "../../member/prepare";
 import { readNewestVersion, writeConfigurationFile } from "../../member/stagedSettings";
 import { configureTuning } from "../../member/tuning/service";
 import type { Step } from "../../planning/step";
@@ -34,7 +33,6 @@ import {
 import type { CassandraContext } from "./cql";
 import { nodetoolArgsForChanges } from "./liveSettings";
 import { nodetoolCommand } from "./nodetool";
-import type { Options } from "./options";
 import type { Action } from "./plan";
 import { tuningProfile } from "./tuning";
 import { refuseUnusableOptions } from "./refusals";
@@ -44,32 +42,26 @@ import { installSystemdUnit, renderUnit, systemdUnitName, unitFilePath } from ".
 /** A function that performs one step on one member. */
 export type ActionHandler = (cluster: CassandraContext, member: Member, step: Step<Action>) => Promise<void>;
 
-/**
- * Returns Apache's APT repository. It is the fallback if neither the `packages` argument nor the image has Cassandra.
- */
-const apacheRepository = ({ version = "5.0" }: Pick<Options, "version">) => ({
-  source: `deb https://debian.cassandra.apache.org ${version.replace(".", "")}x main`,
-  key: "https://downloads.apache.org/cassandra/KEYS",
-});
-
-/** The names of the Debian package and the systemd unit that installing or upgrading Cassandra affects. */
-export const installationTargets = { server: serverPackage, families: [serverPackage.name], unit: systemdUnitName };
+/** Describes Cassandra's packages for the installation and upgrade code that all datastores share. */
+export const installationTargets: PackageInstallation = {
+  server: serverPackage,
+  families: [serverPackage.name],
+  unit: systemdUnitName,
+  packages: () => requiredAptPackages,
+  prefer: (to, version) => pinPackageVersion(to, [serverPackage.name], `${version}.*`),
+  repository: async (_, version = "5.0") => ({
+    source: `deb https://debian.cassandra.apache.org ${version.replace(".", "")}x main`,
+    key: "https://downloads.apache.org/cassandra/KEYS",
+  }),
+  offers: async (from) => [(await from.probe(printCandidateVersionScript(serverPackage.name))).trim()].filter(Boolean),
+};
 
 export const installCassandra: ActionHandler = async (cluster, member) => {
-  const { options } = cluster.spec;
   const guest = await cluster.guest(member.name);
   await excludeFromUnattendedUpgrades(guest, [serverPackage.name]);
   await excludeFromNeedrestart(guest, systemdUnitName);
   await installSystemdUnit(cluster, guest, member.address);
-  const isOffered = (await guest.probe(printCandidateVersionScript(serverPackage.name))).trim() !== "";
-  if (!options.packages && !isOffered) await addAptSource(guest, apacheRepository(options));
-  await installDatabasePackages(cluster, member, {
-    ...installationTargets,
-    packages: () => requiredAptPackages,
-    prefer: (to, version) => pinPackageVersion(to, [serverPackage.name], `${version}.*`),
-    offers: async (from) =>
-      [(await from.probe(printCandidateVersionScript(serverPackage.name))).trim()].filter(Boolean),
-  });
+  await installDatabasePackages(cluster, member, installationTargets);
 };
 
 /**

@@ -1,4 +1,5 @@
 import { allMemberNames } from "../../member/runContext";
+import { downloadMajorVersion } from "../../member/majorUpgrade";
 import type { StagedRestart } from "../../member/stagedSettings";
 import { downloadPendingUpgrade } from "../../member/upgrade";
 import { cassandraYamlPath } from "./configuration";
@@ -52,4 +53,11 @@ export const rebuildMemberServer: ActionHandler = async (cluster, member, step) 
     await drainAndStop(guest);
   }
   await cluster.rebuild!(member);
+};
+
+export const shutDownForUpgrade: ActionHandler = async (cluster, member) => {
+  const guest = await cluster.guest(member.name);
+  await downloadMajorVersion(cluster, member, installationTargets);
+  await waitForHealthyRing(cluster, await findServingMembers(cluster), guest, { idle: true });
+  await drainAndStop(guest);
 };

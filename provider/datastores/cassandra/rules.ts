@@ -321,6 +321,6 @@ export function checkNoCrossVersionStreaming(
     `${[...installed, ...changes].join(", ")}; data would be streamed to or from ${movers.join(", ")}`,
     isMixed
       ? "bring all members to the same version before adding or removing any. If a member is lost, rebuild the others with the desired image, one at a time, with `openstack server rebuild --image`. Then run `pulumi refresh` and `pulumi up`"
-      : "add or remove members first, with the current `version` and `image`. Then change those in a separate `pulumi up`",
+      : "add or remove members first, with the current `version`. Then upgrade in a separate `pulumi up`",
   );
 }

@@ -7,4 +7,5 @@ import type { UpgradePaths } from "../../planning/versions";
 export const upgradePaths: UpgradePaths = {
   document: "https://github.com/apache/cassandra/blob/cassandra-5.0/NEWS.txt",
   to: { "4.1": ["5.0"] },
+  inPlace: true,
 };

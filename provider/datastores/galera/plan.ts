@@ -1,7 +1,7 @@
-import {
+import { hasPendingServerChange,
   planContextOf,
   planHostPreparation,
-  planRestartStepsPerMember,
+  planUpdateStepsPerMember,
   isAwaitingRebuild,
   type PlanContext as CommonPlanContext,
 } from "../../member/planContext";
@@ -56,6 +56,8 @@ export type Action =
   | "restart"
   | "resize"
   | "rebuild"
+  /** Downloads the packages of a new major version, and then stops the member so that they can be installed. */
+  | "shutdown"
   | "leave"
   | "stop"
   | "hold"
@@ -323,9 +325,9 @@ function upgradeTables({ desired, observed, upgrades }: PlanContext, name: strin
     : [];
 }
 
-/** Plans a rolling update of the cluster's members that need a restart, a resize or a rebuild. */
+/** Plans a rolling update of the cluster's members that need a restart, a resize, a rebuild or an upgrade. */
 function restartMembers(context: PlanContext): Step<Action>[] {
-  const { desired, staying, pending } = context;
+  const { desired, staying } = context;
   const { members, authorities = defaultCaNames, maxUnavailable = 1 } = desired;
   const outdated = staying.filter(
     ([name, status]) =>
@@ -333,14 +335,13 @@ function restartMembers(context: PlanContext): Step<Action>[] {
       status.primary &&
       (status.current === false ||
         trustsRemovedAuthority(authorities, status) ||
-        name in pending.resize ||
-        name in pending.rebuild),
+        hasPendingServerChange(context, name)),
   );
   // A single member has no cluster to join.
   const start = members.length === 1 ? "recover" : "join";
   const rejoinSteps = (name: string): Step<Action>[] => [{ do: start, on: [name] }, ...upgradeTables(context, name)];
   return batchRollingUpdateSteps(
-    planRestartStepsPerMember(sortByBytesWritten(outdated), context, rejoinSteps).map((round) => [round]),
+    planUpdateStepsPerMember(sortByBytesWritten(outdated), context, rejoinSteps).map((round) => [round]),
     Math.min(maxUnavailable, maxUnavailableMembers(members).most),
     ["join", "upgrade"],
   );

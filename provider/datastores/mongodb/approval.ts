@@ -10,6 +10,7 @@ import type { Action } from "./plan";
 /** Defines, for each plan action, whether `pulumi up` may perform it even if the preview did not list it. */
 export const actionApprovalRules: ApprovalRules<Action> = {
   ...commonApprovalRules,
+  shutdown: approvalRequiredUnlessResuming,
   // The member starts with its existing data, exactly as it does after a reboot.
   start: approvalNeverRequired,
   // The planner initiates a shard only if the cluster does not have it yet.

@@ -13,7 +13,7 @@ import type { Action } from "./plan";
 import { configureMember, installMongoDb, type ActionHandler } from "./prepare";
 import { forceReplicaSetRecovery } from "./recover";
 import { replicaSetMembersOf } from "./replication";
-import { rebuildMemberServer, resizeMemberServer, restartMember, stagedRestart } from "./restart";
+import { rebuildMemberServer, shutDownForUpgrade, resizeMemberServer, restartMember, stagedRestart } from "./restart";
 import { memberHasDataVolume } from "./roles";
 import { addShard, setFeatureCompatibilityVersion, pauseBalancer, resumeBalancer } from "./sharding";
 import { runReadCommands } from "./mongosh";
@@ -70,6 +70,7 @@ export const handlersByAction: Record<Action, ActionHandler> = {
   restart: withStagedSettings(restartMember, stagedRestart),
   resize: withStagedSettings(resizeMemberServer, stagedRestart),
   rebuild: rebuildMemberServer,
+  shutdown: shutDownForUpgrade,
   resume: resumeBalancer,
   drain: drainShard,
   leave: removeAndStopMember,

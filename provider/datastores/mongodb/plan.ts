@@ -1,4 +1,4 @@
-import { planContextOf, planHostPreparation, type PlanContext as BasePlanContext } from "../../member/planContext";
+import { isAwaitingInPlaceUpgrade, planContextOf, planHostPreparation, type PlanContext as BasePlanContext } from "../../member/planContext";
 import { memberNamesWhere, type Statuses as StatusesOf } from "../../member/status";
 import { groupMembersForPlanning, type Membership } from "../../member/membership";
 import {
@@ -71,6 +71,8 @@ export type Action =
   | "restart"
   | "resize"
   | "rebuild"
+  /** Downloads the packages of a new major version, and then stops the member so that they can be installed. */
+  | "shutdown"
   /** Starts the balancer again. */
   | "resume"
   /**
@@ -280,6 +282,7 @@ function placeholderSteps(context: PlanContext): Step<Action>[] {
     restart: anyStaying((status) => status.is === "up" && !status.current),
     resize: anyStaying(({ is }, name) => is !== "down" && name in pending.resize),
     rebuild: anyStaying(({ is }, name) => is !== "down" && name in pending.rebuild),
+    shutdown: anyStaying((_, name) => isAwaitingInPlaceUpgrade(context, name)),
     leave: leaving.some(
       ([name, status]) => status.is !== "down" || isStartingOrCanStart(status) || mayBeNeeded(name, status),
     ),

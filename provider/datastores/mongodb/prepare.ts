@@ -13,9 +13,8 @@ import {
   excludeFromNeedrestart,
 } from "../../guest/packages";
 import { sh } from "../../guest/shell";
-import { addAptSource } from "../../guest/aptSources";
 import { readUnitState } from "../../guest/unit";
-import { installDatabasePackages } from "../../member/prepare";
+import { installDatabasePackages, type PackageInstallation } from "../../member/prepare";
 import { writeConfigurationFile } from "../../member/stagedSettings";
 import { configureTuning } from "../../member/tuning/service";
 import type { Step } from "../../planning/step";
@@ -32,6 +31,7 @@ import {
   type MongoDbContext,
 } from "./configuration";
 import { getOrCreateSharedKey } from "./keyFile";
+import type { Options } from "./options";
 import type { Action } from "./plan";
 import { tuningProfile } from "./tuning";
 import { roleOf } from "./roles";
@@ -42,24 +42,26 @@ import { serverBinaryOf, softwareForMember, vendors } from "./vendor";
 /** A function that performs one step of a plan, such as `install` or `restart`, on one member. */
 export type ActionHandler = (cluster: MongoDbContext, member: Member, step: Step<Action>) => Promise<void>;
 
-export const installMongoDb: ActionHandler = async (cluster, member) => {
-  const { options } = cluster.spec;
-  const { packages, ...software } = softwareForMember(options, member.name);
-  const guest = await cluster.guest(member.name);
-  await excludeFromUnattendedUpgrades(guest, software.families);
-  await excludeFromNeedrestart(guest, software.unit);
-  await writeSystemdUnit(cluster, guest);
-  await guest.write("/etc/mongosh.conf", "mongosh:\n  enableTelemetry: false\n");
-  const offers = async (from: Guest) =>
-    [(await from.probe(printCandidateVersionScript(software.server.name))).trim()].filter(Boolean);
-  if (!options.packages && (await offers(guest)).length === 0)
-    await addAptSource(guest, vendors[options.vendor].repository(options.version ?? "8.0"));
-  await installDatabasePackages(cluster, member, {
+/** Describes a member's packages for the installation and upgrade code that all datastores share. */
+export function installationFor(options: Options, member: string): PackageInstallation {
+  const { packages, ...software } = softwareForMember(options, member);
+  return {
     ...software,
     packages: () => packages,
     prefer: (to, version) => pinPackageVersion(to, [software.server.name], `${version}.*`),
-    offers,
-  });
+    repository: async (_, version = "8.0") => vendors[options.vendor].repository(version),
+    offers: async (from) => [(await from.probe(printCandidateVersionScript(software.server.name))).trim()].filter(Boolean),
+  };
+}
+
+export const installMongoDb: ActionHandler = async (cluster, member) => {
+  const installation = installationFor(cluster.spec.options, member.name);
+  const guest = await cluster.guest(member.name);
+  await excludeFromUnattendedUpgrades(guest, installation.families);
+  await excludeFromNeedrestart(guest, installation.unit);
+  await writeSystemdUnit(cluster, guest);
+  await guest.write("/etc/mongosh.conf", "mongosh:\n  enableTelemetry: false\n");
+  await installDatabasePackages(cluster, member, installation);
 };
 
 /**

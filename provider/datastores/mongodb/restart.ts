@@ -1,10 +1,11 @@
 import { readUnitState } from "../../guest/unit";
+import { downloadMajorVersion } from "../../member/majorUpgrade";
 import type { StagedRestart } from "../../member/stagedSettings";
 import { downloadPendingUpgrade } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
 import { serverConfigFile, type MongoDbContext } from "./configuration";
 import { waitForHealthyReplicaSet } from "./healthChecks";
-import { configureMember, type ActionHandler } from "./prepare";
+import { configureMember, installationFor, type ActionHandler } from "./prepare";
 import { memberHasDataVolume } from "./roles";
 import { pingWithoutLogin } from "./mongosh";
 import { startMemberWithExistingData, stopServer } from "./start";
@@ -63,4 +64,9 @@ export const resizeMemberServer: ActionHandler = async (cluster, member, step) =
 export const rebuildMemberServer: ActionHandler = async (cluster, member, step) => {
   if (step.argument !== "idle") await stopSafely(cluster, member);
   await cluster.rebuild!(member);
+};
+
+export const shutDownForUpgrade: ActionHandler = async (cluster, member) => {
+  await downloadMajorVersion(cluster, member, installationFor(cluster.spec.options, member.name));
+  await stopSafely(cluster, member);
 };

@@ -1,12 +1,11 @@
-import { planRestartStepsPerMember, type PlanContext } from "../../member/planContext";
+import { hasPendingServerChange, planUpdateStepsPerMember, type PlanContext, type RestartAction as SharedRestartAction } from "../../member/planContext";
 import { memberNamesWhere } from "../../member/status";
 import { batchRollingUpdateSteps, parallelSteps, type Step } from "../../planning/step";
 import { memberHasDataVolume } from "./roles";
 import type { ReplicaSet } from "./sets";
 import type { ShardingState, Status } from "./status";
 
-type RestartAction =
-  "pause" | "restart" | "resize" | "rebuild" | "install" | "mount" | "configure" | "start" | "resume";
+type RestartAction = "pause" | SharedRestartAction | "shutdown" | "start" | "resume";
 
 interface RestartContext extends Pick<PlanContext<Status>, "desired" | "staying" | "upgrades" | "pending"> {
   sets: ReplicaSet[];
@@ -27,14 +26,14 @@ export const planBalancerPauseOrResume = <Action extends "pause" | "resume">(
   );
 
 /**
- * Plans a rolling restart of the members that need a restart, a resize or a rebuild. The config servers go first, then
+ * Plans a rolling restart of the members that need a restart, a resize, a rebuild or an upgrade. The config servers go first, then
  * the shards, then the routers. Up to `maxParallelShards` shards restart at once. The balancer is paused throughout.
  */
 export function planRollingRestart(cluster: RestartContext, maxParallelShards: number): Step<RestartAction>[] {
-  const { desired, staying, pending, sets, sharding } = cluster;
+  const { desired, staying, sets, sharding } = cluster;
   const waiting = memberNamesWhere(
     staying,
-    (status, name) => status.is === "up" && (!status.current || name in pending.resize || name in pending.rebuild),
+    (status, name) => status.is === "up" && (!status.current || hasPendingServerChange(cluster, name)),
   );
   const queuesOf = (forShards: boolean) =>
     sets
@@ -45,7 +44,7 @@ export function planRollingRestart(cluster: RestartContext, maxParallelShards: n
   const steps = [
     ...batchRollingUpdateSteps(queuesOf(false), 1, []),
     ...batchRollingUpdateSteps(queuesOf(true), Math.min(desired.maxUnavailable ?? 1, maxParallelShards), []),
-    ...planRestartStepsPerMember(routers, cluster, startSteps).flatMap((round) =>
+    ...planUpdateStepsPerMember(routers, cluster, startSteps).flatMap((round) =>
       round.filter((step) => step.do !== "mount"),
     ),
   ];
@@ -70,7 +69,7 @@ function restartRounds(
   const restartOrder = staying
     .filter((name) => waiting.includes(name))
     .sort((a, b) => Number(isPrimary(a)) - Number(isPrimary(b)));
-  return planRestartStepsPerMember(restartOrder, cluster, startSteps).map((round) =>
+  return planUpdateStepsPerMember(restartOrder, cluster, startSteps).map((round) =>
     round.map((step) =>
       step.do === "restart" && staying.length > 1 && step.on.some(isPrimary)
         ? { ...step, note: "steps down as primary first" }

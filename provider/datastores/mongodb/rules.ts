@@ -182,7 +182,7 @@ function checkFeatureVersionIsCurrent({ counted, upgrades }: RunningCluster): Re
       outdated,
       ({ version, features }) => `on ${version} with feature compatibility version ${features}`,
     ),
-    `set \`version\` back to ${JSON.stringify(upgrades[first[0]]!.from)}, revert \`image\`, and run \`pulumi up\` to raise the feature compatibility version. Then upgrade`,
+    `set \`version\` back to ${JSON.stringify(upgrades[first[0]]!.from)}, revert any change of \`image\` or \`packages\`, and run \`pulumi up\` to raise the feature compatibility version. Then upgrade`,
   );
 }
 
@@ -205,7 +205,7 @@ function checkNoMemberChangeDuringUpgrade({ counted, sets, upgrades }: RunningCl
     [installed, upgrading, `${addedOrRemoved.join(", ")} would be added or removed`].filter(Boolean).join("; "),
     versions.size > 1
       ? "restore the previous list of members, and bring them all to the same version first"
-      : "add or remove the members first, with the current `version` and `image`. Then change those two arguments in a separate `pulumi up`",
+      : "add or remove the members first, with the current `version`. Then upgrade in a separate `pulumi up`",
   );
 }
 

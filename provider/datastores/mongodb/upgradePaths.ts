@@ -4,4 +4,5 @@ import type { UpgradePaths } from "../../planning/versions";
 export const upgradePaths: UpgradePaths = {
   document: "https://www.mongodb.com/docs/v8.0/release-notes/8.0-upgrade-sharded-cluster",
   to: { "7.0": ["8.0"] },
+  inPlace: true,
 };

@@ -13,7 +13,7 @@ import { leaveCluster } from "./leave";
 import { isLockoutError } from "../accounts/logins";
 import type { Action } from "../plan";
 import { configureMember, installDatabase, type ActionHandler } from "./prepare";
-import { rebuildMemberServer, resizeMemberServer, restartMember } from "./restart";
+import { rebuildMemberServer, shutDownForUpgrade, resizeMemberServer, restartMember } from "./restart";
 import { queryWsrepStatus } from "../sql";
 import { bootstrapNewCluster, recoverClusterFromMember } from "./start";
 import { stopDatabase } from "./stop";
@@ -84,6 +84,7 @@ export const handlersByAction: Record<Action, ActionHandler> = {
   restart: restartMember,
   resize: resizeMemberServer,
   rebuild: rebuildMemberServer,
+  shutdown: shutDownForUpgrade,
   leave: leaveCluster,
   stop: stopDatabase,
   hold: stopAndKeepStopped,

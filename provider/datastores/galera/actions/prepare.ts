@@ -19,13 +19,11 @@ import {
   excludeFromNeedrestart,
 } from "../../../guest/packages";
 import { sh } from "../../../guest/shell";
-import { addAptSource } from "../../../guest/aptSources";
 import { isUnitDown } from "../../../guest/unit";
 import { allMemberNames } from "../../../member/runContext";
-import { installDatabasePackages } from "../../../member/prepare";
+import { installDatabasePackages, type PackageInstallation } from "../../../member/prepare";
 import { readNewestVersion, writeConfigurationFile } from "../../../member/stagedSettings";
 import { configureTuning } from "../../../member/tuning/service";
-import { versionToInstall } from "../../../member/versions";
 import type { Step } from "../../../planning/step";
 import type { Member } from "../../../planning/spec";
 import { disableAutoRecoveryOnMemberChange } from "../recovery/agent";
@@ -89,13 +87,7 @@ export const installDatabase: ActionHandler = async (cluster, member) => {
   // The guards must precede the package, which would otherwise start the server. They must follow the two exclusions
   // above, so that after an interruption their presence proves that both exclusions are in place.
   await installSystemdStartChecks(guest);
-  await addVendorRepository(cluster, member);
-  await installDatabasePackages(cluster, member, {
-    ...serverPackages,
-    packages: (version) => packagesForVersion(vendor, version),
-    prefer: (target, version) => pinPackageVersion(target, vendor.related, `1:${version}.*`),
-    offers: async (source) => [(await source.probe(printCandidateVersionScript(vendor.server))).trim()].filter(Boolean),
-  });
+  await installDatabasePackages(cluster, member, installationFor(guest));
   // Repairing a package may have restarted a running server.
   if (servingBefore.length > 0) await waitUntilSynced(cluster, servingBefore, guest, { seconds: startTimeoutSeconds });
 };
@@ -114,18 +106,18 @@ async function refuseOtherVendor(guest: GaleraGuest): Promise<void> {
   );
 }
 
-/** Adds the vendor's apt repository, unless the user or the image already provides a package source. */
-async function addVendorRepository(cluster: GaleraContext, member: Member): Promise<void> {
-  const guest = await connectToMember(cluster, member.name);
-  const { repository, server } = guest.vendor;
-  if (
-    !repository ||
-    cluster.spec.options.packages ||
-    (await guest.probe(printCandidateVersionScript(server))).trim() !== ""
-  )
-    return;
-  const suite = (await guest.probe("sed -n 's/^VERSION_CODENAME=//p' /etc/os-release")).trim();
-  await addAptSource(guest, repository(await versionToInstall(cluster, member, { name: server }), suite));
+/** Describes a member's packages for the installation and upgrade code that all datastores share. */
+export function installationFor(guest: GaleraGuest): PackageInstallation {
+  const { vendor } = guest;
+  const { repository } = vendor;
+  const readSuite = async () => (await guest.probe("sed -n 's/^VERSION_CODENAME=//p' /etc/os-release")).trim();
+  return {
+    ...serverPackagesOf(guest),
+    packages: (version) => packagesForVersion(vendor, version),
+    prefer: (target, version) => pinPackageVersion(target, vendor.related, `1:${version}.*`),
+    repository: repository && (async (_, version) => repository(version, await readSuite())),
+    offers: async (source) => [(await source.probe(printCandidateVersionScript(vendor.server))).trim()].filter(Boolean),
+  };
 }
 
 /**

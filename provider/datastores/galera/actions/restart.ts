@@ -1,6 +1,7 @@
 import { TimedOut } from "../../../errors";
 import { recordDataVersionScript } from "../../../guest/guard";
 import { awaitAndLogReconfiguration } from "../../../guest/unresponsive";
+import { downloadMajorVersion } from "../../../member/majorUpgrade";
 import { allMemberNames } from "../../../member/runContext";
 import { withStagedSettings } from "../../../member/stagedSettings";
 import { runOneMemberAtATime, memoizePerStep } from "../../../member/stepCoordination";
@@ -24,7 +25,7 @@ import {
 import { joinMemberToCluster } from "../join/join";
 import { observeMemberStatus, quorumRecoverySeconds } from "../observe";
 import type { Action } from "../plan";
-import { applyConfiguration, installSystemdStartChecks, type ActionHandler } from "./prepare";
+import { applyConfiguration, installationFor, installSystemdStartChecks, type ActionHandler } from "./prepare";
 import { tryRestoreRootLogin, restartToResetRootLogin } from "../accounts/rootAccess";
 import { databaseUnitState, wsrepStatusOf } from "../sql";
 import { startWithoutBootstrapScript, startSingleMemberCluster } from "./start";
@@ -187,13 +188,8 @@ export const rebuildMemberServer: ActionHandler = async (
 ) => {
   const guest = await connectToMember(cluster, member.name);
   const isMajorUpgrade = await needsMajorUpgrade(cluster, member);
-  if (step.argument !== "idle") {
-    await memoizePerStep(step, "serving members", () => waitForAllMembers(cluster, guest));
-    await logGcacheCapacity(cluster, member);
-    if (isMajorUpgrade) await refuseIfGcacheTooSmall(cluster, member);
-    await installSystemdStartChecks(guest);
-    await stopDatabase(cluster, member);
-  } else if (isMajorUpgrade) {
+  if (step.argument !== "idle") await stopForNewPackages(cluster, member, step);
+  else if (isMajorUpgrade) {
     const status = await observeMemberStatus(cluster, member);
     await refuseIfMissedWritesNotCached(
       cluster,
@@ -208,4 +204,19 @@ export const rebuildMemberServer: ActionHandler = async (
       guest.vendor.upgradesItself ? recordDataVersionScript : `${recordDataVersionScript}\n${writeUpgradeInfoScript}`,
     );
   await cluster.rebuild!(member);
+};
+
+/** Stops a running member whose packages are about to be replaced, once the others can do without it for that long. */
+async function stopForNewPackages(cluster: GaleraContext, member: Member, step: Step<Action>): Promise<void> {
+  const guest = await connectToMember(cluster, member.name);
+  await memoizePerStep(step, "serving members", () => waitForAllMembers(cluster, guest));
+  await logGcacheCapacity(cluster, member);
+  if (await needsMajorUpgrade(cluster, member)) await refuseIfGcacheTooSmall(cluster, member);
+  await installSystemdStartChecks(guest);
+  await stopDatabase(cluster, member);
+}
+
+export const shutDownForUpgrade: ActionHandler = async (cluster, member, step = { do: "shutdown", on: [member.name] }) => {
+  await downloadMajorVersion(cluster, member, installationFor(await connectToMember(cluster, member.name)));
+  await stopForNewPackages(cluster, member, step);
 };

@@ -16,6 +16,7 @@ export const upgradePaths: Record<Options["vendor"], UpgradePaths> = {
   percona: {
     document: "https://docs.percona.com/percona-xtradb-cluster/8.4/upgrade-guide.html",
     to: { "8.0": ["8.4"] },
+    inPlace: true,
   },
 };
 
