@@ -1,5 +1,5 @@
 import { Refused } from "../../errors";
-import { adviceOnRecreatingMember } from "../../planning/remedies";
+import { adviceOnRecreatingMember, adviceOnResyncingMember } from "../../planning/remedies";
 import type { RecoveryDecision } from "../../planning/spec";
 import { wasDataAbandonedByOperator, refusalSuggestingForcedRecovery } from "./recovery/decision";
 import {
@@ -75,7 +75,7 @@ const checkNoDataVanished: Rule = (membership) => {
   if (emptied.length === 0) return undefined;
   const rule = "cannot bootstrap or join a cluster with a member whose data has disappeared";
   const wayForward =
-    "attach the volume that has the member's data. If that volume is lost and other members have the data, delete the member's server and volume, then run `pulumi refresh` and `pulumi up`";
+    `attach the volume that has the member's data. If that volume is lost and other members have the data, ${adviceOnResyncingMember()}`;
   return running.length > 0
     ? new Refused(rule, describeMembers(counted), wayForward)
     : refusalSuggestingForcedRecovery(rule, counted, wayForward);
