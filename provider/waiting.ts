@@ -131,3 +131,15 @@ class ProgressTracker {
     return parts.length === 0 ? "" : `, ${parts.join(", ")}`;
   }
 }
+
+/**
+ * Returns a function that adds up the work of tasks that come and go, such as streams. It takes the present counter of
+ * each task, by a key that identifies the task, and returns the total of all tasks that it has ever been given.
+ */
+export function createTaskTotal(): (counters: [task: string, done: number][]) => number {
+  const maximums = new Map<string, number>();
+  return (counters) => {
+    for (const [task, done] of counters) maximums.set(task, Math.max(done, maximums.get(task) ?? 0));
+    return [...maximums.values()].reduce((sum, done) => sum + done, 0);
+  };
+}

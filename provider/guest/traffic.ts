@@ -12,8 +12,8 @@ const progressStepMib = 64;
  * Returns the MiB read from and written to the data volume since boot, or an empty object if the kernel reports no I/O
  * statistics.
  *
- * Callers watch this number to tell a slow operation from a stuck one. It grows during a state transfer, a data load or
- * a log replay.
+ * Callers watch this number to tell a slow start from a stuck one. It grows during a state transfer, a data load or a
+ * log replay. Do not use it while a member receives clients' writes, because those would extend the wait forever.
  */
 export async function measureVolumeIo(guest: Guest): Promise<ProgressCounters> {
   const stat = await guest.probe(sh`cat "/sys/dev/block/$(mountpoint -d ${mountPoint})/stat" 2>/dev/null || true`);

@@ -9,7 +9,8 @@ import { readRing } from "./nodetool";
 import { cleanupNeededFlagFile } from "./observe";
 import { writeAndApplySettings, type ActionHandler } from "./prepare";
 import { markMemberAsJoined, startServer, drainAndStop } from "./start";
-import { readOperationMode, readStreamProgress, stallTimeoutSeconds } from "./streams";
+import { createProgressMeter } from "./progress";
+import { readOperationMode, stallTimeoutSeconds } from "./streams";
 import { systemdUnitName } from "./unit";
 import { runFullRepair, runCleanup } from "./nodetoolJobs";
 
@@ -74,7 +75,7 @@ export const joinRing: ActionHandler = async (cluster, member, step) => {
 const waitForJoinStreams = (guest: Guest): Promise<void> =>
   waitUntil(
     `${guest.name} to receive its data`,
-    { seconds: stallTimeoutSeconds, every: 2000, log: guest.log, progress: () => readStreamProgress(guest) },
+    { seconds: stallTimeoutSeconds, every: 2000, log: guest.log, progress: createProgressMeter(guest) },
     async () => {
       await throwIfServerExited(guest);
       if ((await readUnitState(guest, systemdUnitName)) === "active") return true;

@@ -9,7 +9,8 @@ import { executeCql, type CassandraContext } from "./cql";
 import { waitForHealthyRing, readStatusCodesSeenByPeers, throwIfServerExited, findServingMembers } from "./gates";
 import type { ActionHandler } from "./prepare";
 import { drainAndStop } from "./start";
-import { readOperationMode, readStreamProgress, stallTimeoutSeconds } from "./streams";
+import { createProgressMeter } from "./progress";
+import { readOperationMode, stallTimeoutSeconds } from "./streams";
 import { installSystemdUnit, systemdUnitName } from "./unit";
 import { runNodetoolJob } from "./nodetoolJobs";
 
@@ -76,7 +77,7 @@ async function clearTransferredRanges({ authority }: CassandraContext, guest: Gu
 const waitForDecommission = (guest: Guest): Promise<void> =>
   waitUntil(
     `${guest.name} to decommission`,
-    { seconds: stallTimeoutSeconds, every: 2000, log: guest.log, progress: () => readStreamProgress(guest) },
+    { seconds: stallTimeoutSeconds, every: 2000, log: guest.log, progress: createProgressMeter(guest) },
     async () => {
       await throwIfServerExited(guest);
       const mode = await readOperationMode(guest);

@@ -4,7 +4,7 @@ import { sh } from "../../guest/shell";
 import { renderTemplate, requireSafeConfigValue } from "../../member/template";
 
 /** The read-only `nodetool` commands with which a member is polled. */
-export type NodetoolQuery = "status" | "describecluster" | "netstats" | "statusgossip";
+export type NodetoolQuery = "status" | "describecluster" | "netstats" | "statusgossip" | "compactionstats";
 
 export interface NodetoolQueryResult {
   /** The standard output. A query that fails may have printed a part of it. */

@@ -1,5 +1,5 @@
 import { Refused } from "../../errors";
-import { waitUntil } from "../../waiting";
+import { waitUntil, type ProgressCounters } from "../../waiting";
 import { allowUnverifiedStartScript } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
 import { sh, enableUnitScript } from "../../guest/shell";
@@ -14,7 +14,7 @@ import type { CassandraContext } from "./cql";
 import { recordInitialSstableVersion } from "./sstableVersion";
 import { waitForHealthyRing, findMembersAcceptingClients, throwIfServerExited, shortTimeoutSeconds } from "./gates";
 import { writeAndApplySettings, type ActionHandler } from "./prepare";
-import { stallTimeoutSeconds } from "./streams";
+import { readOperationMode, stallTimeoutSeconds } from "./streams";
 import { oneTimeJvmOptionsFile, systemdUnitName } from "./unit";
 
 /** Starts the server with systemd, and enables it at boot. `oneTimeOptions` are JVM options for this start only. */
@@ -95,11 +95,15 @@ export async function startAndWaitForRing(cluster: CassandraContext, member: Mem
   });
 }
 
+/** Measures a starting server's disk I/O, until it is back in the ring and receives clients' writes as a replica. */
+const measureIoUntilInRing = async (guest: Guest): Promise<ProgressCounters> =>
+  (await readOperationMode(guest)) === "NORMAL" ? {} : measureVolumeIo(guest);
+
 /** Waits until a server has replayed its commit log and accepts clients. It times out only if disk activity stops. */
 const waitForStart = (guest: Guest): Promise<void> =>
   waitUntil(
     `Cassandra on ${guest.name} to start`,
-    { seconds: stallTimeoutSeconds, every: 2000, log: guest.log, progress: () => measureVolumeIo(guest) },
+    { seconds: stallTimeoutSeconds, every: 2000, log: guest.log, progress: () => measureIoUntilInRing(guest) },
     async () => {
       await throwIfServerExited(guest);
       return (await readUnitState(guest, systemdUnitName)) === "active" || "it does not listen for clients yet";

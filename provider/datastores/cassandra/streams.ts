@@ -1,8 +1,8 @@
-import { waitUntil, type ProgressCounters } from "../../waiting";
+import { waitUntil } from "../../waiting";
 import type { Guest } from "../../guest/guest";
-import { measureVolumeIo } from "../../guest/traffic";
 import { readUnitState } from "../../guest/unit";
 import { readNodetoolOutput } from "./nodetool";
+import { createProgressMeter } from "./progress";
 import { systemdUnitName } from "./unit";
 
 /** The seconds without progress after which a long operation, such as a join, times out. */
@@ -24,24 +24,11 @@ export const isJoiningRing = async (guest: Guest): Promise<boolean> =>
   (await readUnitState(guest, systemdUnitName)) === "activating" &&
   (await readOperationMode(guest)).startsWith("JOINING");
 
-/**
- * Returns the counters that show whether a member's streaming makes progress: the MiB streamed and the disk I/O. Disk
- * I/O is included because indexes are built after the streams end.
- */
-export async function readStreamProgress(guest: Guest): Promise<ProgressCounters> {
-  const streams = [...(await netstats(guest)).matchAll(/(\d+) bytes total\. Already .*, (\d+) bytes total/g)];
-  const totalMib = (group: number) => Math.round(streams.reduce((sum, each) => sum + Number(each[group]), 0) / 2 ** 20);
-  return {
-    ...(streams.length > 0 && { "MiB streamed": totalMib(2), "MiB to stream in total": totalMib(1) }),
-    ...(await measureVolumeIo(guest)),
-  };
-}
-
 /** Waits until a member has no active streams. The wait times out only if the streams stall. */
 export const waitForStreams = (guest: Guest): Promise<void> =>
   waitUntil(
     `the streams on ${guest.name} to finish`,
-    { seconds: stallTimeoutSeconds, every: 5000, log: guest.log, progress: () => readStreamProgress(guest) },
+    { seconds: stallTimeoutSeconds, every: 5000, log: guest.log, progress: createProgressMeter(guest) },
     async () => {
       const answer = await netstats(guest);
       if (answer === "")

@@ -1,7 +1,6 @@
 import { Refused } from "../../errors";
 import { waitUntil } from "../../waiting";
 import type { Guest } from "../../guest/guest";
-import { measureVolumeIo } from "../../guest/traffic";
 import { isUnitConfirmedStopped, readUnitState } from "../../guest/unit";
 import { observeDataVolume, writeVolumeMarker } from "../../guest/volume";
 import type { Member } from "../../planning/spec";
@@ -16,6 +15,7 @@ import {
 } from "./healthChecks";
 import { scriptToDetectExistingData } from "./observe";
 import type { ActionHandler } from "./prepare";
+import { createSyncMeter } from "./progress";
 import {
   isPrimaryOrSecondary,
   secondsBehindPrimary,
@@ -103,7 +103,7 @@ export const joinReplicaSet: ActionHandler = async (cluster, member) => {
 const waitForInitialSync = (cluster: MongoDbContext, guest: Guest): Promise<void> =>
   waitUntil(
     `${guest.name} to sync all data`,
-    { seconds: noProgressTimeoutSeconds, every: 2000, log: guest.log, progress: () => measureVolumeIo(guest) },
+    { seconds: noProgressTimeoutSeconds, every: 2000, log: guest.log, progress: createSyncMeter(guest) },
     async () => {
       await throwIfServerExited(guest);
       const replication = await queryReplicationInfo(guest);

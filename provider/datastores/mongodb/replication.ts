@@ -29,6 +29,11 @@ export interface Optime {
 /** The reply to `replSetGetStatus`. A member's `name` is its `address:port`. */
 export interface ReplSetStatus extends CommandReply {
   myState?: number;
+  /** Set if no other member's oplog reaches back to this member's last write. */
+  tooStale?: boolean;
+  /** The member that this one replicates from, or an empty string if it has none. */
+  syncSourceHost?: string;
+  initialSyncStatus?: { approxTotalBytesCopied?: number; appliedOps?: number };
   optimes?: { appliedOpTime: Optime };
   members?: { name: string; health: number; state: number; stateStr: string; optime?: Optime }[];
 }

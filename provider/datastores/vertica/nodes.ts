@@ -1,8 +1,6 @@
 import { Refused } from "../../errors";
-import type { ProgressCounters } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { measureVolumeIo } from "../../guest/traffic";
 import { observeDataVolume, writeVolumeMarker } from "../../guest/volume";
 import { handlerThatRunsOncePerStep } from "../../member/runContext";
 import { measureDiskUsage } from "../../member/dataDirectory";
@@ -14,6 +12,7 @@ import { readVolumeMetadata } from "./volumeNotes";
 import { applyLicenseAndParameters } from "./parameters";
 import { databaseName, databasePath, dataPath, allMembers, systemdUnit, type VerticaContext } from "./layout";
 import type { ActionHandler } from "./prepare";
+import { rebalanceProgress } from "./progress";
 import { checkRebalanceSpace } from "./rules";
 import { prepareNodesForStart, startDatabase, startNode, stopDatabase } from "./startStop";
 import { admintoolsCommand, runAdminTool, unattendedStartFlags } from "./tools";
@@ -103,18 +102,6 @@ async function refuseIfSpaceIsShort(cluster: VerticaContext, guest: Guest, facto
   });
   if (refusal) throw refusal;
 }
-
-/** Returns a function that measures the progress of a rebalance. */
-const rebalanceProgress = (guest: Guest) => async (): Promise<ProgressCounters> => {
-  const query = "SELECT sum(transferred_bytes), sum(to_transfer_bytes) FROM rebalance_table_status WHERE is_latest";
-  const { rows } = await runQueries(guest, { rows: query }).catch(() => ({ rows: [] }));
-  const [moved = 0, left = 0] = (rows[0] ?? []).map((bytes) => Number(bytes) / 2 ** 20);
-  return {
-    "MiB moved": Math.floor(moved),
-    "MiB to move in total": Math.ceil(moved + left),
-    ...(await measureVolumeIo(guest)),
-  };
-};
 
 /** Sets the node type of the given members, then rebalances all rows across the nodes that are not ephemeral. */
 async function setNodeTypeAndRebalance(

@@ -3,7 +3,8 @@ import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { measureVolumeIo } from "../../guest/traffic";
 import { readUnitState } from "../../guest/unit";
-import { dbadminCommandPrefix } from "./vsql";
+import { rebalanceProgress } from "./progress";
+import { dbadminCommandPrefix, runQueries } from "./vsql";
 
 const toolUnit = "datastores-vertica.service";
 const toolLogFile = "/run/datastores/vertica-tool.log";
@@ -28,11 +29,18 @@ export class AdminToolFailed extends Error {
   }
 }
 
+/**
+ * Measures the progress of any tool: that of a rebalance if the node accepts queries, and otherwise its disk I/O. The
+ * disk I/O of a node that accepts queries may be that of clients.
+ */
+const measureToolProgress = async (guest: Guest): Promise<ProgressCounters> =>
+  runQueries(guest, { nodes: "SELECT node_name FROM nodes" }).then(rebalanceProgress(guest), () => measureVolumeIo(guest));
+
 /** Waits until the Vertica tool that this package started on a member has exited. Times out only if progress stalls. */
 export const waitForAdminToolToFinish = (
   guest: Guest,
   description: string,
-  progress = (): Promise<ProgressCounters> => measureVolumeIo(guest),
+  progress = (): Promise<ProgressCounters> => measureToolProgress(guest),
 ): Promise<void> =>
   waitUntil(`${guest.name} to ${description}`, { seconds: stallTimeoutSeconds, log: guest.log, progress }, async () =>
     (await isAdminToolRunning(guest))

@@ -35,14 +35,21 @@ export function getServerViewOrThrow(views: ServerViews, name: string): ServerVi
   throw new Error(`the server on ${name} does not respond. Run \`pulumi up\` again to plan from the current state`);
 }
 
-/** Returns a function that measures a member's progress in loading, receiving or saving data. */
+/**
+ * Returns a function that measures a member's progress in loading, receiving or saving data. Disk I/O counts only while
+ * the server does not respond, because a server that responds also writes its clients' commands to disk.
+ */
 export const createProgressMeter = (cluster: RedisContext, name: string) => async (): Promise<ProgressCounters> => {
   const guest = await cluster.guest(name);
-  const [{ info = {} }, volume] = await Promise.all([queryServer(guest, cluster.authority), measureVolumeIo(guest)]);
+  const { info } = await queryServer(guest, cluster.authority);
+  if (!info) return measureVolumeIo(guest);
   const mebibytesOf = (bytes = "0") => Math.floor(Number(bytes) / 2 ** 20);
-  const received = mebibytesOf(info.master_sync_read_bytes);
-  const loaded = mebibytesOf(info.loading_loaded_bytes);
-  return { ...volume, ...(received && { "MiB received": received }), ...(loaded && { "MiB loaded": loaded }) };
+  const counters = {
+    "MiB received": mebibytesOf(info.master_sync_read_bytes),
+    "MiB loaded": mebibytesOf(info.loading_loaded_bytes),
+    "keys saved": Number(info.current_save_keys_processed ?? 0),
+  };
+  return Object.fromEntries(Object.entries(counters).filter(([, value]) => value > 0));
 };
 
 /** A condition that each of several members must reach. */
@@ -57,8 +64,7 @@ export interface MemberWaitCondition {
  * Waits until `check` passes for each of the given members. Members that do not respond are skipped.
  *
  * The wait times out if no progress is seen for `noProgressTimeoutSeconds`. Progress is measured only on the members
- * that still fail the check. On a member that has passed, client writes would look like progress and prevent the
- * timeout.
+ * that still fail the check.
  */
 export async function waitUntilMembersPassCheck(
   cluster: RedisContext,
