@@ -52,6 +52,7 @@ const pureFiles = [
   "model",
   "options",
   "origin",
+  "placement",
   "plan",
   "restarts",
   "roles",

@@ -13,7 +13,7 @@ export const Locality = {
 } as const;
 export type Locality = (typeof Locality)[keyof typeof Locality];
 
-/** Risky cluster layouts, which are refused unless they are listed in `allowUnsafe`. */
+/** Risky cluster layouts and changes, which are refused unless they are listed in `allowUnsafe`. */
 export const Unsafe = {
   /**
    * Allows 1 or 2 members, and `kSafety: 0` for Vertica. One member has no failover. With two members, the survivor of
@@ -32,6 +32,11 @@ export const Unsafe = {
   NoReplicas: "no-replicas",
   /** Allows Cassandra racks that differ in size. Members of the smaller racks hold more rows than the others. */
   UnevenRacks: "uneven-racks",
+  /**
+   * Allows the removal of a MongoDB shard although writes to its unsharded collections fail while they move. MongoDB
+   * 8.0 needs this only for the kinds of collection that `moveCollection` does not support.
+   */
+  ShrinkBlocksWrites: "shrink-blocks-writes",
 } as const;
 export type Unsafe = (typeof Unsafe)[keyof typeof Unsafe];
 

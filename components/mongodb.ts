@@ -248,7 +248,7 @@ export class MongoDbCluster extends pulumi.ComponentResource {
       port,
       typeSpecific: {
         datastore: "mongodb",
-        options: { vendor, version, configuration },
+        options: { vendor, version, configuration, shrinkMayBlockWrites: args.allowUnsafe?.includes(Unsafe.ShrinkBlocksWrites) || undefined },
         rootPassword: securedArgs.password,
         recovery: recovery && { from: recovery.from, evidence: recovery.evidence },
       },

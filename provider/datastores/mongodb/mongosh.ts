@@ -104,6 +104,10 @@ export async function runReadCommands<Replies extends CommandReply[]>(
   return (await sendRequest(guest, "probe", { login: providerLoginFor(guest.name), commands })) as Replies;
 }
 
+/** Sends one read-only command, and returns its reply. Throws if the command fails. */
+export const readOrThrow = async <Reply extends CommandReply>(guest: Guest, command: Command): Promise<Reply> =>
+  requireCommandSuccess(guest, command, (await runReadCommands<[Reply]>(guest, command))[0]);
+
 /** Runs a MongoDB command that changes something. Returns the reply, even if the server rejects the command. */
 export async function runCommandAllowingFailure<Answer extends CommandReply>(
   guest: Guest,
@@ -134,6 +138,7 @@ export function requireCommandSuccess<Answer extends CommandReply>(
   if (!failure) return reply;
   throw new Error(
     `MongoDB command ${Object.keys(command)[0]} failed on ${guest.name}: ${failure.errmsg}. Fix the cause, then run \`pulumi up\` again`,
+    { cause: { codeName: failure.codeName, errmsg: failure.errmsg } },
   );
 }
 

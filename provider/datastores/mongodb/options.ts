@@ -58,6 +58,8 @@ export const optionsSchema = z.strictObject({
   vendor: z.enum(["mongodb", "percona"], mustBeMessage('"mongodb" or "percona"')).default("mongodb"),
   version: majorVersionSchema("8.0"),
   packages: packageSourceSchema,
+  /** Set if the user accepts that writes to unsharded collections fail while a shard is removed. */
+  shrinkMayBlockWrites: z.literal(true).optional(),
   configuration: z
     .strictObject(
       { config: settings, shard: settings, router: settings },

@@ -76,9 +76,8 @@ export type Action =
   /** Starts the balancer again. */
   | "resume"
   /**
-   * Removes the shard named in `argument` from the cluster. First marks the shard's members as removed on their
-   * volumes, then moves its chunks and databases to the other shards. If the run is interrupted, the next run
-   * continues.
+   * Removes the shard named in `argument` from the cluster. Moves its chunks, collections and databases to the other
+   * shards, and then marks its members as removed on their volumes. If the run is interrupted, the next run continues.
    */
   | "drain"
   /**
@@ -195,8 +194,8 @@ function withReplicaSets(context: BasePlanContext<Status>): PlanContext {
 }
 
 /**
- * Returns the members that stopped while their shard was being drained, for example after a power failure. They must
- * start again, because the shard is still part of the cluster and may hold data that has not moved yet.
+ * Returns the members that stopped after they were marked as removed, but before their shard was. They must start
+ * again, because the shard is still part of the cluster.
  */
 const stoppedDrainingMembers = ({ sets, sharding }: PlanContext): string[] =>
   sets

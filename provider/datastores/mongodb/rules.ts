@@ -9,6 +9,7 @@ import {
 import { memberNamesFromStatuses, memberNamesWhere, summarizeMembers } from "../../member/status";
 import type { Membership as BaseMembership } from "../../member/membership";
 import { hasLostMajority, votersOfSetWithoutPrimary, adviceForLostMajority } from "./decision";
+import { formatGib } from "./placement";
 import { membersInReplicaSetConfig, isRemovedShard, syncedVotersOf, type ReplicaSet } from "./sets";
 import {
   describeMemberStatuses,
@@ -232,7 +233,7 @@ function checkShardsCanDrain(cluster: RunningCluster): Refused | undefined {
 
 /**
  * Returns an error if a shard is being removed and the remaining shards lack space for its data. Assumes that the data
- * is spread evenly over the remaining shards.
+ * is spread evenly over the remaining shards. The step `drain` also checks that each database fits on one of them.
  */
 function checkSpaceForDrain(cluster: RunningCluster): Refused | undefined {
   const spacesOf = (statuses: Statuses) => runningMembers(statuses).flatMap(([, { space }]) => space ?? []);
@@ -254,5 +255,3 @@ function checkSpaceForDrain(cluster: RunningCluster): Refused | undefined {
     "increase `volume.size` first, in a separate `pulumi up`. Alternatively, keep more shards",
   );
 }
-
-const formatGib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} GiB`;

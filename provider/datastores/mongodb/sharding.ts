@@ -55,7 +55,7 @@ async function setMajorityDefaults(router: Guest): Promise<void> {
 }
 
 /** The error codes which mean that a long command is still running on the server. */
-const inProgressCodes = ["MaxTimeMSExpired", "ConflictingOperationInProgress", "LockBusy"];
+const inProgressCodes = ["MaxTimeMSExpired", "ConflictingOperationInProgress", "LockBusy", "ReshardCollectionInProgress"];
 
 /**
  * Sends a long-running command to a router, and waits up to a minute for it. Returns true if the command has finished.
