@@ -16,6 +16,8 @@ export const actionApprovalRules: ApprovalRules<Action> = {
   // The planner initiates a shard only if the cluster does not have it yet.
   initiate: approvalNeverRequired,
   add: approvalNeverRequired,
+  // The member already serves no client, and its data are kept.
+  reset: approvalNeverRequired,
   pause: approvalNeverRequired,
   resume: approvalNeverRequired,
   remove: { ...approvalRequiredUnlessResuming, coveredBy: ["leave"], affects: "argument" },

@@ -13,6 +13,7 @@ import type { Action } from "./plan";
 import { configureMember, installMongoDb, type ActionHandler } from "./prepare";
 import { forceReplicaSetRecovery } from "./recover";
 import { replicaSetMembersOf } from "./replication";
+import { resetStaleMember } from "./reset";
 import { rebuildMemberServer, shutDownForUpgrade, resizeMemberServer, restartMember, stagedRestart } from "./restart";
 import { memberHasDataVolume } from "./roles";
 import { addShard, setFeatureCompatibilityVersion, pauseBalancer, resumeBalancer } from "./sharding";
@@ -64,6 +65,7 @@ export const handlersByAction: Record<Action, ActionHandler> = {
   initiate: initiateReplicaSet,
   recover: forceReplicaSetRecovery,
   remove: removeLostMember,
+  reset: resetStaleMember,
   join: joinReplicaSet,
   add: addShard,
   pause: pauseBalancer,

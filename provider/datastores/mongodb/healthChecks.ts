@@ -8,6 +8,7 @@ import { summarizeMembers } from "../../member/status";
 import { memberNameOfHost, type MongoDbContext } from "./configuration";
 import {
   isPrimaryOrSecondary,
+  isTooStale,
   secondsBehindPrimary,
   maxLagSeconds,
   lastAppliedOptime,
@@ -112,9 +113,16 @@ export async function waitForHealthyReplicaSet(cluster: MongoDbContext, member: 
       throw new Error(
         `cannot check the health of ${memberGroupNameOf(member)}, because the SSH connection to a member dropped: ${disconnected.status.errmsg}. Run \`pulumi up\` again`,
       );
+    for (const name of voters) throwIfTooStale(name, replicationByMember.get(name));
     const problems = voters.flatMap((name) => voterProblems(name, replicationByMember.get(name), primary));
     return problems.length === 0 || problems.join("; ");
   });
+}
+
+/** Throws if a member has fallen off the oplog, because no wait for it would end. */
+export function throwIfTooStale(name: string, replication: ReplicationInfo | undefined): void {
+  if (replication && isTooStale(replication))
+    throw new Error(`${name} has fallen off the oplog and cannot catch up. Run \`pulumi up\` again to resync it`);
 }
 
 /** Returns the reason why a voter is unhealthy, or an empty array if it is healthy. */

@@ -10,6 +10,7 @@ import {
   healthCheckTimeoutSeconds,
   waitForPrimary,
   throwIfServerExited,
+  throwIfTooStale,
   noProgressTimeoutSeconds,
   describeReplicationState,
 } from "./healthChecks";
@@ -107,6 +108,7 @@ const waitForInitialSync = (cluster: MongoDbContext, guest: Guest): Promise<void
     async () => {
       await throwIfServerExited(guest);
       const replication = await queryReplicationInfo(guest);
+      throwIfTooStale(guest.name, replication);
       if (!isPrimaryOrSecondary(replication)) return describeReplicationState(guest.name, replication);
       const lag = secondsBehindPrimary(replication, (await waitForPrimary(cluster, guest.name)).replication);
       return lag <= maxLagSeconds || `it is ${lag} s behind the primary`;

@@ -14,7 +14,7 @@ interface Membership {
 }
 
 /** The plan actions that initiate a replica set, add members to it, or remove lost members from it. */
-type FillAction = "bootstrap" | "initiate" | "remove" | "join";
+type FillAction = "bootstrap" | "initiate" | "remove" | "reset" | "join";
 
 /**
  * Returns the steps that move obsolete data aside on members that were removed earlier and are now being added again.
@@ -85,6 +85,7 @@ function planFillRounds(set: ReplicaSet): Step<FillAction>[][] {
   const alive = memberNamesWhere(statuses, ({ is }) => is === "up");
   const dead = configuredMembers.filter((name) => !staying.includes(name) && !alive.includes(name));
   const lost = missing.filter((name) => configuredMembers.includes(name));
+  const stale = memberNamesWhere(statuses, (status) => status.is === "up" && status.stale === true);
   return [
     ...dead.map((name) => ({
       do: "remove" as const,
@@ -92,7 +93,13 @@ function planFillRounds(set: ReplicaSet): Step<FillAction>[][] {
       argument: name,
       note: `${name} is permanently lost`,
     })),
-    ...sequentialSteps("join", lost).map((step) => ({ ...step, note: "resyncs all data from the other members" })),
+    ...lost.flatMap((name): Step<FillAction>[] => [
+      ...parallelSteps("reset", stale.includes(name) ? [name] : []).map((step) => ({
+        ...step,
+        note: "has fallen off the oplog; its data are moved aside",
+      })),
+      { do: "join", on: [name], note: "resyncs all data from the other members" },
+    ]),
     ...sequentialSteps(
       "join",
       missing.filter((name) => !lost.includes(name)),

@@ -37,6 +37,7 @@ import {
 import {
   replSetStatusAndConfigCommands,
   isPrimaryOrSecondary,
+  isTooStale,
   lastAppliedOptime,
   reportedPrimaryHost,
   parseReplicationInfo,
@@ -158,6 +159,7 @@ async function observeView(
   return {
     state: replication.state!,
     ...replicaSetView(cluster, replication),
+    ...(isTooStale(replication) && { stale: true }),
     ...(catalog && { sharding: parseShardingState(catalog) }),
     ...(features && { features }),
     // Only the primary is checked, because secondaries replicate its accounts.

@@ -52,6 +52,8 @@ export type Action =
   | "recover"
   /** Removes the member named in `argument` from its replica set. Runs on the primary. */
   | "remove"
+  /** Revokes the vote of a member that has fallen off the oplog, stops it, and moves its data aside. */
+  | "reset"
   /**
    * Adds a member to its replica set. Each change is committed before the next one is made:
    *

@@ -85,6 +85,9 @@ export const queryReplicationInfo = async (guest: Guest): Promise<ReplicationInf
 export const isPrimaryOrSecondary = ({ state }: ReplicationInfo): boolean =>
   state === "primary" || state === "secondary";
 
+/** Returns whether a member has fallen off the oplog, so that only a new initial sync can bring it back. */
+export const isTooStale = ({ state, status }: ReplicationInfo): boolean => state === "syncing" && status.tooStale === true;
+
 /** Returns the host that a member considers its primary. */
 export const reportedPrimaryHost = ({ status }: ReplicationInfo): string | undefined =>
   status.members?.find(({ state }) => state === memberStateCodes.primary)?.name;

@@ -20,6 +20,8 @@ import {
 import type { ActionHandler } from "./prepare";
 import {
   isPrimaryOrSecondary,
+  isTooStale,
+  selfReportedLagSeconds,
   lastAppliedOptime,
   reportedPrimaryHost,
   memberStateCodes,
@@ -75,10 +77,13 @@ export const startMemberWithExistingData: ActionHandler = async (cluster, member
       const needsNoPrimary =
         replication.state === "new" ||
         replication.state === "removed" ||
-        replication.status.myState === memberStateCodes.initialSync;
+        replication.status.myState === memberStateCodes.initialSync ||
+        isTooStale(replication);
+      // A member that has fallen off the oplog is a secondary until it has tried all sync sources.
+      const isReplicating = replication.state === "primary" || Boolean(replication.status.syncSourceHost) || selfReportedLagSeconds(replication) === 0;
       return (
         needsNoPrimary ||
-        (isPrimaryOrSecondary(replication) && reportedPrimaryHost(replication) !== undefined) ||
+        (isPrimaryOrSecondary(replication) && reportedPrimaryHost(replication) !== undefined && isReplicating) ||
         describeReplicationState(guest.name, replication)
       );
     },

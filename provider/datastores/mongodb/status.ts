@@ -47,6 +47,8 @@ export interface ServerReportedState {
   optime?: [term: number, second: number, write: number];
   /** Set on a secondary that sees no primary. Such a secondary receives no new writes. */
   hasNoPrimary?: true;
+  /** Set on a `syncing` member that cannot catch up, because no other member's oplog reaches back to its last write. */
+  stale?: true;
   /** The shards and the balancer state. Set only on a config server. */
   sharding?: ShardingState;
   /** The feature compatibility version: the major version whose features the data may use. */
@@ -98,10 +100,10 @@ const stateDescriptions: Record<ServerReportedState["state"], string> = {
   routes: "running",
 };
 
-function describeView({ state, optime, voters, others }: ServerReportedState): string {
+function describeView({ state, stale, optime, voters, others }: ServerReportedState): string {
   const last = optime ? ` with data up to ${describeOptime(optime)}` : "";
   const votes = voters.length > 0 ? `, in a set of ${[...voters, ...others].join(", ")}` : "";
-  return `${stateDescriptions[state]}${last}${votes}`;
+  return `${stale ? "too stale to catch up" : stateDescriptions[state]}${last}${votes}`;
 }
 
 const describeOptime = ([term, second, write]: [number, number, number]): string =>
