@@ -1,11 +1,9 @@
-import { Refused } from "../../errors";
 import {
   certificatesLoadedShellCondition,
   markCertificatesLoaded,
   waitUntilCertificateIsServed,
   writeCertificates,
 } from "../../guest/certificates";
-import type { Guest } from "../../guest/guest";
 import {
   printCandidateVersionScript,
   pinPackageVersion,
@@ -34,10 +32,10 @@ import { getOrCreateSharedKey } from "./keyFile";
 import type { Options } from "./options";
 import type { Action } from "./plan";
 import { tuningProfile } from "./tuning";
-import { roleOf } from "./roles";
 import { runCommand } from "./mongosh";
 import { writeSystemdUnit } from "./unit";
-import { serverBinaryOf, softwareForMember, vendors } from "./vendor";
+import { refuseInvalidOptions } from "./validate";
+import { softwareForMember, vendors } from "./vendor";
 
 /** A function that performs one step of a plan, such as `install` or `restart`, on one member. */
 export type ActionHandler = (cluster: MongoDbContext, member: Member, step: Step<Action>) => Promise<void>;
@@ -86,7 +84,7 @@ mkdir -p ${configDirectory}; chown ${owner} ${configDirectory}; chmod 700 ${conf
   await guest.run(sh`umask 077; cat ${configDirectory}/server.key ${configDirectory}/server.pem >${certificateKeyFile}.new
 chown ${owner} ${certificateKeyFile}.new; mv ${certificateKeyFile}.new ${certificateKeyFile}`);
   const text = renderServerConfigFile(cluster.spec, member, authority);
-  await refuseInvalidOptions(guest, text);
+  await refuseInvalidOptions(guest, user, text);
   await configureTuning(guest, tuningProfile(cluster.spec.options));
   const isRunning = (await readUnitState(guest, unit)) === "active";
   const started = await guest.probe(sh`cat ${startupConfigSnapshotFile} 2>/dev/null || true`);
@@ -104,21 +102,3 @@ chown ${owner} ${certificateKeyFile}.new; mv ${certificateKeyFile}.new ${certifi
   await markCertificatesLoaded(guest, configDirectory);
 };
 
-/**
- * Throws if mongod or mongos rejects this config file text. The check runs before the file is written, because an
- * invalid file would keep the server from starting after a reboot.
- */
-async function refuseInvalidOptions(guest: Guest, text: string): Promise<void> {
-  const program = serverBinaryOf(guest.name);
-  const validationError = await guest.probe(
-    sh`file=$(mktemp); trap 'rm -f "$file"' EXIT; cat >"$file"
-said=$(${program} --config "$file" --outputConfig 2>&1) || echo "$said"`,
-    text,
-  );
-  if (validationError === "") return;
-  throw new Refused(
-    "cannot apply settings that the server rejects",
-    `${program} on ${guest.name} reports: ${validationError.split("\n")[0]}`,
-    `correct \`configuration.${roleOf(guest.name)}\``,
-  );
-}
