@@ -37,6 +37,8 @@ export interface MachineRequirements {
    * - `packaged` is the limit in the systemd unit that the Debian package ships.
    */
   files: { wanted: number; by: string; packaged: number };
+  /** The processor feature that the server needs on each Debian architecture, as `/proc/cpuinfo` names it. */
+  processor?: Record<string, { flag: string; title: string }>;
   /** The MiB of free space that installing the packages needs on the root file system. */
   space: number;
 }
@@ -65,6 +67,8 @@ export interface MachineFacts {
   release?: string;
   title?: string;
   architecture?: string;
+  /** The features of the processor. */
+  processorFlags?: string[];
   /** The output of `systemctl is-system-running`. */
   state?: string;
   /** The systemd units that have failed. */
@@ -204,6 +208,7 @@ tell init "$(cat /proc/1/comm)"
 tell apt "$(command -v apt-get)"
 (. /etc/os-release; tell release "$ID \${VERSION_ID:-}"; tell title "$PRETTY_NAME")
 tell architecture "$(dpkg --print-architecture 2>/dev/null || uname -m)"
+tell flags "$(sed -nE '/^(flags|Features)[[:space:]]*:/ { s/^[^:]*://p; q }' /proc/cpuinfo)"
 tell hostname "$(uname -n)"
 tell zone "$(date '+%Z %z')"
 read -r uptime _ </proc/uptime; tell uptime "\${uptime%.*}"
@@ -280,6 +285,7 @@ const parseSystem = (output: ProbeOutput) => ({
   release: parseString(output.release?.trim()),
   title: parseString(output.title),
   architecture: parseString(output.architecture),
+  processorFlags: output.flags ? splitWords(output.flags) : undefined,
   state: parseString(output.state),
   failed: splitWords(output.failed),
   hostname: parseString(output.hostname),

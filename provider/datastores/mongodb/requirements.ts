@@ -26,6 +26,7 @@ export function hostRequirements({ vendor }: Pick<Options, "vendor">, member: st
     memory:
       role === "router" ? { mib: 256, by: "a router" } : { mib: 768, by: "a cache of 256 MiB and MongoDB itself" },
     files: { wanted: 64_000, by: "collection files and connections", packaged: 64_000 },
+    processor: { amd64: { flag: "avx", title: "AVX" }, arm64: { flag: "atomics", title: "ARMv8.2" } },
     space: 1024,
   };
 }

@@ -14,6 +14,7 @@ import {
   checkBootState,
   checkSecurityModules,
   checkAptAndSystemd,
+  checkProcessor,
   checkSameOsRelease,
   checkTestedPlatform,
   checkXfsSupport,
@@ -25,6 +26,7 @@ export type { PreflightProblem, PreflightCheck, PreflightHost, Severity } from "
 export const checksForNewHosts: PreflightCheck[] = [
   checkAptAndSystemd,
   checkTestedPlatform,
+  checkProcessor,
   checkSameOsRelease,
   checkBootState,
   checkHostname,

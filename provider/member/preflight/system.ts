@@ -28,6 +28,18 @@ export const checkTestedPlatform: PreflightCheck = ({ sight: { apt, release, tit
   };
 };
 
+/** Checks that the processor can run the server. A cloud may hide features so that servers can migrate between hosts. */
+export const checkProcessor: PreflightCheck = ({ sight: { architecture = "", processorFlags }, needs }) => {
+  const feature = needs.processor?.[architecture];
+  if (!feature || !processorFlags || processorFlags.includes(feature.flag)) return undefined;
+  return {
+    grave: true,
+    rule: `cannot run ${needs.server} on a processor without ${feature.title}`,
+    saw: `/proc/cpuinfo does not list the flag ${feature.flag}`,
+    wayForward: `choose a \`flavor\` whose processor has ${feature.title}, or ask the cloud's operator for one`,
+  };
+};
+
 /**
  * Checks that all members run the same OS release, because the release determines the database version. With mixed
  * versions, a state transfer could copy files to an older member that cannot read them. See "Upgrading Galera Cluster"
