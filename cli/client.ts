@@ -14,7 +14,7 @@ export const runStatement = (clusters: Outputs[], member: string, args: string[]
   );
 
 /** Example commands for the datastores whose clients cannot read statements from standard input. */
-const exampleCommands: Record<string, string> = { redis: "CLUSTER NODES", mongodb: "'db.hello()'" };
+const exampleCommands: Record<string, string> = { redis: "CLUSTER NODES", mongodb: "'db.hello()'", "mongodb-replica-set": "'db.hello()'" };
 
 /**
  * Streams SQL or other statements of any length, such as a dump, into a member's database. The statements are read from

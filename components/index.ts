@@ -22,6 +22,8 @@ export type {
   MongoDbVolumeArgs,
   MongoDbVolumesArgs,
 } from "./mongodb";
+export { MongoDbReplicaSet } from "./mongodbReplicaSet";
+export type { MongoDbReplicaSetArgs } from "./mongodbReplicaSet";
 export { ExtraCommand, Persistence, RedisCluster, RedisVendor } from "./redis";
 export type { ClientCommandsArgs, RedisClusterArgs } from "./redis";
 export { VerticaCluster } from "./vertica";

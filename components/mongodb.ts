@@ -322,8 +322,8 @@ const validation: ClusterValidation<MongoDbClusterArgs> = {
   sizeArguments: ["mongodb.shards", "membersPerShard", "configServers", "routers"],
   ownArguments: ["flavors", "volumes", "vendor", "version", "configuration", "password", "packages", "recovery"],
   combinationErrors: (args) => [
-    ...replicaSetSizeErrors("membersPerShard", args),
-    ...replicaSetSizeErrors("configServers", args),
+    ...replicaSetSizeErrors("membersPerShard", args.membersPerShard, args),
+    ...replicaSetSizeErrors("configServers", args.configServers, args),
   ],
   membersOf: (cluster, args) => memberPlacements(cluster, args).map(({ name }) => name),
   namingOf: (cluster) => ({
@@ -333,9 +333,8 @@ const validation: ClusterValidation<MongoDbClusterArgs> = {
 };
 
 /** Returns an error for an unsafe replica set size, unless `allowUnsafe` accepts that risk. */
-function replicaSetSizeErrors(argument: "membersPerShard" | "configServers", args: MongoDbClusterArgs): string[] {
-  const { [argument]: count = 3, allowUnsafe = [] } = args;
-  if (count >= 3 && count % 2 === 1) return [];
+export function replicaSetSizeErrors(argument: string, count: number | undefined, { allowUnsafe = [] }: ClusterArgs): string[] {
+  if (count === undefined || (count >= 3 && count % 2 === 1)) return [];
   const [risk, consequence] =
     count < 3
       ? [Unsafe.UnderThreeMembers, "the replica set stops accepting writes when one member fails"]

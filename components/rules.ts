@@ -159,6 +159,7 @@ const sizeSchemas = {
   shards: integer("a whole number, at least 3", 3, 1000).optional(),
   replicasPerShard: integer("a whole number, at least 0", 0).optional(),
   "mongodb.shards": integer("a whole number, 1 to 1000", 1, 1000).optional(),
+  "mongodb.members": replicaSetSize,
   membersPerShard: replicaSetSize,
   configServers: replicaSetSize,
   routers: integer("a whole number, 1 to 100", 1, 100).optional(),

@@ -5,6 +5,7 @@ const loaders: Record<string, () => AnyDatastore> = {
   cassandra: () => require("./cassandra").cassandra,
   galera: () => require("./galera").galera,
   mongodb: () => require("./mongodb").mongodb,
+  "mongodb-replica-set": () => require("./mongodb").mongodbReplicaSet,
   redis: () => require("./redis").redis,
   vertica: () => require("./vertica").vertica,
 };

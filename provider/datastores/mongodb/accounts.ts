@@ -1,4 +1,5 @@
 import type { Guest } from "../../guest/guest";
+import { setMajorityDefaults } from "./concerns";
 import type { MongoDbContext } from "./configuration";
 import { waitForPrimary } from "./healthChecks";
 import { getOrCreateSharedKey } from "./keyFile";
@@ -32,6 +33,8 @@ export async function hasDesiredPasswords({ passwords }: MongoDbContext, primary
 
 /** Creates the users of a replica set, or updates their passwords if they already exist. */
 export async function createOrUpdateUsers(cluster: MongoDbContext, primary: Guest): Promise<void> {
+  // This comes first, so that no client can log in before it is done.
+  if (roleOf(primary.name) === "replica") await setMajorityDefaults(primary);
   if (isConfigServer(primary))
     await createOrUpdateUser(primary, providerUserName, (await getOrCreateSharedKey(cluster)).trim());
   await createOrUpdateUser(primary, "admin", cluster.passwords[0]);

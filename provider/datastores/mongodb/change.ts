@@ -1,7 +1,7 @@
 import { differingKeys } from "../../document/unknowns";
 import { fillInMissingVersion } from "../../planning/versions";
 import type { ArgumentChange } from "../datastore";
-import type { Options } from "./options";
+import { settingsFor, type Options } from "./options";
 import type { Role } from "./roles";
 import type { Status, RunningStatus } from "./status";
 
@@ -11,12 +11,15 @@ const roles: Role[] = ["config", "shard", "router"];
  * Predicts a member's status after the cluster's arguments have changed, but before the change is applied. For example,
  * a new setting marks the member as needing a restart.
  */
-export function statusWithPendingChange(
-  status: Status,
-  { members, options, passwords }: ArgumentChange<Options>,
-): Status {
+export const statusWithPendingChange = (status: Status, change: ArgumentChange<Options>): Status =>
+  withPendingChange(status, change, status.is === "up" ? [roleFromStatus(status)] : roles);
+
+/** Like `statusWithPendingChange`, for a member of a plain replica set. */
+export const replicaStatusWithPendingChange = (status: Status, change: ArgumentChange<Options>): Status =>
+  withPendingChange(status, change, ["replica"]);
+
+function withPendingChange(status: Status, { members, options, passwords }: ArgumentChange<Options>, affectedRoles: Role[]): Status {
   if (!("configured" in status)) return status;
-  const affectedRoles = status.is === "up" ? [roleFromStatus(status)] : roles;
   const settings = options
     ? affectedRoles.flatMap((role) => describeChangedSettings(role, options.was, options.wanted))
     : [];
@@ -43,11 +46,12 @@ function roleFromStatus({ state, sharding }: RunningStatus): Role {
   return sharding ? "config" : "shard";
 }
 
-/** Describes each changed setting of one role (config server, shard or router), for display in the plan. */
+/** Describes each changed setting of one role, for display in the plan. */
 const describeChangedSettings = (role: Role, previous: Options, desired: Options): string[] => [
-  ...differingKeys(previous.configuration[role], desired.configuration[role])
+  ...differingKeys(settingsFor(previous, role), settingsFor(desired, role))
     .sort()
-    .map((key) => `${role}.${key} at a restart`),
+    .map((key) => (role === "replica" ? key : `${role}.${key}`))
+    .map((key) => `${key} at a restart`),
   ...(["restartTrigger", "tuning", "upgradeTrigger"] as const)
     .filter((key) => previous[key] !== desired[key])
     .map((key) => `${key} at a restart`),

@@ -5,7 +5,7 @@ import type { RunContext } from "../../member/runContext";
 import type { Member, ClusterSpec } from "../../planning/spec";
 import { trustBundleOf } from "../../security/bundle";
 import { portsByRole } from "./requirements";
-import type { Options } from "./options";
+import { settingsFor, type Options, type Settings } from "./options";
 import { memberGroupNameOf, roleOf } from "./roles";
 
 export type MongoDbContext = RunContext<Options>;
@@ -46,18 +46,14 @@ export const seedListOf = (members: Member[]): string =>
  * Returns the first line of the server's config file: a comment with a hash of the user's settings and triggers. A
  * running server needs a restart if it was started with a different first line.
  */
-export function renderConfigFileHeader(
-  { configuration, restartTrigger = "", upgradeTrigger = "", tuning }: Options,
-  member: string,
-): string {
-  const settings = Object.entries(configuration[roleOf(member)]).sort();
-  const reasons = [settings, restartTrigger, upgradeTrigger, tuning].filter((each) => each !== undefined);
+function renderConfigFileHeader({ restartTrigger = "", upgradeTrigger = "", tuning }: Options, settings: Settings): string {
+  const reasons = [Object.entries(settings).sort(), restartTrigger, upgradeTrigger, tuning].filter((each) => each !== undefined);
   return `# settings ${sha256(JSON.stringify(reasons))}`;
 }
 
 /** Checks whether a server that was started with the config file `started` needs no restart. */
 export const runsWithDesiredSettings = (started: string, options: Options, member: string): boolean =>
-  started.split("\n")[0] === renderConfigFileHeader(options, member);
+  started.split("\n")[0] === renderConfigFileHeader(options, settingsFor(options, roleOf(member)));
 
 /** Renders the config file for a member's mongod or mongos. The body is JSON, which is also valid YAML. */
 export function renderServerConfigFile(
@@ -82,11 +78,11 @@ export function renderServerConfigFile(
       : {
           "storage.dbPath": dataDirectoryPath,
           "replication.replSetName": memberGroupNameOf(self.name),
-          "sharding.clusterRole": `${role}svr`,
+          ...(role !== "replica" && { "sharding.clusterRole": `${role}svr` }),
         }),
-    ...options.configuration[role],
+    ...settingsFor(options, role),
   };
-  return `${renderConfigFileHeader(options, self.name)}
+  return `${renderConfigFileHeader(options, settingsFor(options, role))}
 # Certificates of the authority ${sha256(trustBundleOf(authority))}
 ${JSON.stringify(expandDottedKeys(settings), undefined, 2)}
 `;

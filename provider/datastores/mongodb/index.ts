@@ -1,11 +1,11 @@
 import type { Datastore } from "../datastore";
 import { dataDirectoryPath } from "./configuration";
 import { actionApprovalRules } from "./approval";
-import { statusWithPendingChange } from "./change";
+import { replicaStatusWithPendingChange, statusWithPendingChange } from "./change";
 import { hostRequirements } from "./requirements";
 import { memberStatusModel } from "./model";
 import { observeMemberStatus } from "./observe";
-import { optionsSchema, type Options } from "./options";
+import { optionsSchema, replicaSetOptionsSchema, type Options } from "./options";
 import { maxUnavailableMembers, planClusterChanges, type Action } from "./plan";
 import { evalInMongosh, reportMemberStatus } from "./report";
 import type { Status } from "./status";
@@ -28,4 +28,10 @@ export const mongodb: Datastore<Options, Status, Action> = {
   disruption: { maxUnavailable: maxUnavailableMembers },
   actions: { handlers: handlersByAction, approval: actionApprovalRules },
   cli: { dataDirectory: dataDirectoryPath, report: reportMemberStatus, command: evalInMongosh },
+};
+
+/** A plain replica set. The names of its members tell the planner and the steps that it is not a shard. */
+export const mongodbReplicaSet: Datastore<Options, Status, Action> = {
+  ...mongodb,
+  options: { ...mongodb.options, schema: replicaSetOptionsSchema, withPendingChange: replicaStatusWithPendingChange },
 };

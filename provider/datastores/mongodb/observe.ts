@@ -25,7 +25,7 @@ import {
   dataDirectoryName,
   dataDirectoryPath,
   configDirectory,
-  renderConfigFileHeader,
+  runsWithDesiredSettings,
   routerStopMarkerFile,
   keyFile,
   memberNameOfHost,
@@ -205,13 +205,13 @@ async function observeInstallation(guest: Guest, cluster: MongoDbContext, member
         printLastUpgradeHashScript,
         printTuningStatusScript,
         `echo "options=$(base64 -w 0 ${newestVersionShellWord(serverConfigFile)} 2>/dev/null)"`,
-        `echo "running=$(head -n 1 ${startupConfigSnapshotFile} 2>/dev/null)"`,
+        `echo "running=$(base64 -w 0 ${startupConfigSnapshotFile} 2>/dev/null)"`,
         `[ -s ${keyFile} ] || echo keyless=yes`,
         printCertificateStatusScript(configDirectory, newestVersionShellWord(serverConfigFile), "Certificates of the authority"),
       ].join("\n"),
     ),
   );
-  const options = Buffer.from(answers.options ?? "", "base64").toString();
+  const [options, started = ""] = [answers.options, answers.running].map((text = "") => Buffer.from(text, "base64").toString());
   return {
     ...parsePackageStatus(answers, missing, cluster),
     configured:
@@ -219,7 +219,7 @@ async function observeInstallation(guest: Guest, cluster: MongoDbContext, member
       hasTuning(answers, tuningProfile(spec.options)) &&
       options === renderServerConfigFile(spec, member, authority),
     current:
-      answers.running === renderConfigFileHeader(spec.options, member.name) &&
+      runsWithDesiredSettings(started, spec.options, member.name) &&
       isPackageUpgradeApplied(answers, cluster),
     ...parseCertificateStatus(answers, cluster),
   };

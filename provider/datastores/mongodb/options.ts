@@ -7,6 +7,7 @@ import {
   tuningSchema,
   upgradeTriggerSchema,
 } from "../options";
+import type { Role } from "./roles";
 
 /** The mongod.conf settings that this package manages, each with the reason why users cannot set it. */
 const managedSettings: [RegExp, string][] = [
@@ -67,4 +68,16 @@ export const optionsSchema = z.strictObject({
     )
     .default({ config: {}, shard: {}, router: {} }),
 });
-export type Options = z.infer<typeof optionsSchema>;
+
+/** The options of a plain replica set. Its members have one role, so `configuration` holds their settings directly. */
+export const replicaSetOptionsSchema = optionsSchema.extend({ configuration: settings });
+
+export type Options = z.infer<typeof optionsSchema> | z.infer<typeof replicaSetOptionsSchema>;
+export type Settings = z.infer<typeof settings>;
+
+/** Returns the user's settings for the members of one role. */
+export const settingsFor = ({ configuration }: Options, role: Role): Settings =>
+  (role === "replica" ? configuration : configuration[role]) as Settings;
+
+/** Returns the name of the argument that holds the settings of one role. */
+export const settingsArgumentFor = (role: Role): string => (role === "replica" ? "configuration" : `configuration.${role}`);

@@ -44,7 +44,7 @@ export type Action =
   /** Sets the desired administrator password of a replica set. Runs on the primary. */
   | "secure"
   | "clean"
-  /** Initiates the config server replica set with a single member, and creates the `admin` user. */
+  /** Initiates the config servers or a plain replica set with a single member, and creates the `admin` user. */
   | "bootstrap"
   /** Initiates a shard's replica set with a single member, and creates the `admin` user. */
   | "initiate"
@@ -213,7 +213,7 @@ const stoppedDrainingMembers = ({ sets, sharding }: PlanContext): string[] =>
       ),
     );
 
-const startOrder: Role[] = ["config", "shard", "router"];
+const startOrder: Role[] = ["replica", "config", "shard", "router"];
 
 /**
  * Returns the steps that start these members: config servers first, then shards, then routers. Shards wait for the
@@ -305,13 +305,13 @@ const planPasswordUpdates = ({ sets, counted }: PlanContext): Step<"secure">[] =
   ).map((step) => ({ ...step, ...stepNoteForPendingChange("passwords", counted) }));
 
 /**
- * Returns whether a config server's feature compatibility version differs from its server version. Shards are ignored,
+ * Returns whether a member's feature compatibility version differs from its server version. Shards are ignored,
  * because a new shard reports an older feature compatibility version until it is added to the cluster.
  */
 const hasOldFeatureVersion = (
   name: string,
   { features, version }: Pick<RunningStatus, "features" | "version">,
-): boolean => roleOf(name) === "config" && features !== undefined && version !== undefined && features !== version;
+): boolean => roleOf(name) !== "shard" && features !== undefined && version !== undefined && features !== version;
 
 /**
  * Returns the step that raises the feature compatibility version once all members run the new major version. This step
@@ -324,14 +324,14 @@ function planFeatureVersionCommit({ desired, staying, upgrades }: PlanContext): 
   const outdatedMember = running.find(([name, { features }]) => hasOldFeatureVersion(name, { features, version }));
   // A preview lacks the feature compatibility version if no config server responded last time. Assume the old one,
   // because it is raised only after all members are upgraded.
-  const isKnown = running.some(([name, { features }]) => roleOf(name) === "config" && features !== undefined);
+  const isKnown = running.some(([name, { features }]) => roleOf(name) !== "shard" && features !== undefined);
   const previousVersion = isKnown ? outdatedMember?.[1].features : Object.values(upgrades)[0]?.from;
   if (versions.size !== 1 || previousVersion === undefined) return [];
   const note = `raises the feature compatibility version to ${version}; a downgrade to ${previousVersion} is impossible afterwards`;
   return [
     {
       do: "commit",
-      on: desired.members.filter((name) => !memberHasDataVolume(name)).slice(0, 1),
+      on: desired.members.filter((name) => ["router", "replica"].includes(roleOf(name))).slice(0, 1),
       argument: version,
       note,
     },
@@ -354,7 +354,10 @@ const hasStaleMarkers = ({ guests }: PlanContext): boolean =>
  * Returns how many members of the cluster may be down at once, and the reason to show to the user. The limit equals the
  * number of shards: each shard may have one member down, because a replica set of three then keeps its majority.
  */
-export const maxUnavailableMembers = (members: string[]): { most: number; because: string } => ({
-  most: new Set(members.filter((name) => roleOf(name) === "shard").map(memberGroupNameOf)).size,
-  because: "only one member of each shard may be down at a time",
-});
+export const maxUnavailableMembers = (members: string[]): { most: number; because: string } => 
+  members.some((name) => roleOf(name) === "replica")
+    ? { most: 1, because: "only one member of a replica set may be down at a time" }
+    : {
+        most: new Set(members.filter((name) => roleOf(name) === "shard").map(memberGroupNameOf)).size,
+        because: "only one member of each shard may be down at a time",
+      };

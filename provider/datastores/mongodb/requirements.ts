@@ -3,7 +3,7 @@ import type { Options } from "./options";
 import { roleOf, type Role } from "./roles";
 
 /** The port on which each role listens. These are MongoDB's defaults. */
-export const portsByRole: Record<Role, number> = { config: 27019, shard: 27018, router: 27017 };
+export const portsByRole: Record<Role, number> = { config: 27019, shard: 27018, router: 27017, replica: 27017 };
 
 /** Returns a member's requirements for its host. A router stores no data, so it needs less memory. */
 export function hostRequirements({ vendor }: Pick<Options, "vendor">, member: string): MachineRequirements {
@@ -19,8 +19,8 @@ export function hostRequirements({ vendor }: Pick<Options, "vendor">, member: st
     packages: [packageName],
     rivals: vendor === "percona" ? ["mongodb-org*"] : ["percona-server-mongodb*"],
     ports:
-      role === "router"
-        ? { clients: [portsByRole.router], members: [] }
+      role === "router" || role === "replica"
+        ? { clients: [portsByRole[role]], members: [] }
         : { clients: [], members: [portsByRole[role]] },
     // An idle mongod 8.0 uses 190 MiB and a router 94 MiB. The storage engine's cache takes at least 256 MiB.
     memory:

@@ -2,7 +2,7 @@ import { memberNamesFromStatuses, memberNamesWhere } from "../../member/status";
 import { memberGroupNameOf, memberHasDataVolume, roleOf } from "./roles";
 import { isServingClients, runningMembers, type ShardingState, type Statuses, type RunningStatus } from "./status";
 
-/** A replica set: the config servers, or a shard. */
+/** A replica set: the config servers, a shard, or a plain one. */
 export interface ReplicaSet {
   /** The name of the replica set. For a shard, this is also the shard's name. */
   name: string;

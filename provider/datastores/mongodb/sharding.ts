@@ -1,8 +1,9 @@
 import { waitUntil } from "../../waiting";
 import type { Guest } from "../../guest/guest";
 import { handlerThatRunsOncePerStep } from "../../member/runContext";
+import { setMajorityDefaults } from "./concerns";
 import { seedListOf } from "./configuration";
-import { waitForHealthyReplicaSet, findRunningRouter, noProgressTimeoutSeconds } from "./healthChecks";
+import { waitForHealthyReplicaSet, findRunningRouter, noProgressTimeoutSeconds, waitForPrimary } from "./healthChecks";
 import { markVolumeAsHoldingData } from "./join";
 import type { ActionHandler } from "./prepare";
 import {
@@ -14,9 +15,9 @@ import {
   runCommand,
   type Command,
   type CursorReply,
-  type CommandReply,
 } from "./mongosh";
 import { balancerPauseMarker, parseShards, type ShardEntry } from "./catalog";
+import { memberHasDataVolume } from "./roles";
 import type { ShardingState } from "./status";
 
 /** Returns the cluster's shards, as a router reports them. */
@@ -44,15 +45,6 @@ export const addShard: ActionHandler = handlerThatRunsOncePerStep(
     for (const member of members) await markVolumeAsHoldingData(cluster, member);
   },
 );
-
-/** Sets the default read and write concerns to majority, unless a user has already set a default write concern. */
-async function setMajorityDefaults(router: Guest): Promise<void> {
-  const query = { getDefaultRWConcern: 1 };
-  const [current] = await runReadCommands<[CommandReply & { defaultWriteConcernSource?: string }]>(router, query);
-  if (requireCommandSuccess(router, query, current).defaultWriteConcernSource !== "implicit") return;
-  const concerns = { defaultReadConcern: { level: "majority" }, defaultWriteConcern: { w: "majority" } };
-  await runCommand(router, { setDefaultRWConcern: 1, ...concerns, ...majorityWriteConcern });
-}
 
 /** The error codes which mean that a long command is still running on the server. */
 const inProgressCodes = ["MaxTimeMSExpired", "ConflictingOperationInProgress", "LockBusy", "ReshardCollectionInProgress"];
@@ -95,8 +87,10 @@ export const resumeBalancer: ActionHandler = async (cluster, { name }) => {
 };
 
 /** Raises the feature compatibility version. Afterwards, the previous major version cannot open the data. */
-export const setFeatureCompatibilityVersion: ActionHandler = async (cluster, { name }, { argument: version }) =>
-  runToCompletion(await cluster.guest(name), `the feature compatibility version to become ${version}`, {
+export const setFeatureCompatibilityVersion: ActionHandler = async (cluster, { name }, { argument: version }) => {
+  const guest = memberHasDataVolume(name) ? (await waitForPrimary(cluster, name)).guest : await cluster.guest(name);
+  await runToCompletion(guest, `the feature compatibility version to become ${version}`, {
     setFeatureCompatibilityVersion: version,
     confirm: true,
   });
+};

@@ -1,6 +1,7 @@
 import { Refused } from "../../errors";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
+import { settingsArgumentFor } from "./options";
 import { memberHasDataVolume, roleOf } from "./roles";
 import { serverBinaryOf } from "./vendor";
 
@@ -34,6 +35,6 @@ echo "$code"; grep -vE '"s":"[IWD]' <<<"$said" | head -n 1 || true`,
   throw new Refused(
     "cannot apply settings that the server rejects",
     `${program} on ${guest.name} reports: ${/"error":"(.*)"\}/.exec(line)?.[1] ?? line}`,
-    `correct \`configuration.${roleOf(guest.name)}\``,
+    `correct \`${settingsArgumentFor(roleOf(guest.name))}\``,
   );
 }
