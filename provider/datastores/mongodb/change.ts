@@ -1,6 +1,7 @@
 import { differingKeys } from "../../document/unknowns";
 import { fillInMissingVersion } from "../../planning/versions";
 import type { ArgumentChange } from "../datastore";
+import { oplogSizeSetting } from "./configuration";
 import { settingsFor, type Options } from "./options";
 import type { Role } from "./roles";
 import type { Status, RunningStatus } from "./status";
@@ -27,7 +28,7 @@ function withPendingChange(status: Status, { members, options, passwords }: Argu
     ...fillInMissingVersion(status, options?.was),
     ...markRouterConfigOutdated(status, members),
     ...(settings.length > 0 && { configured: false, settings: [...new Set(settings)].join(", ") }),
-    ...(status.is === "up" && settings.length > 0 && { current: false }),
+    ...(status.is === "up" && settings.some((each) => !each.endsWith(" live")) && { current: false }),
     ...(status.is === "up" && !isRouter(status) && passwords !== undefined && { secured: false, passwords }),
   };
 }
@@ -51,7 +52,7 @@ const describeChangedSettings = (role: Role, previous: Options, desired: Options
   ...differingKeys(settingsFor(previous, role), settingsFor(desired, role))
     .sort()
     .map((key) => (role === "replica" ? key : `${role}.${key}`))
-    .map((key) => `${key} at a restart`),
+    .map((key) => (key.endsWith(oplogSizeSetting) ? `${key} live` : `${key} at a restart`)),
   ...(["restartTrigger", "tuning", "upgradeTrigger"] as const)
     .filter((key) => previous[key] !== desired[key])
     .map((key) => `${key} at a restart`),

@@ -43,17 +43,30 @@ export const seedListOf = (members: Member[]): string =>
   `${memberGroupNameOf(members[0]!.name)}/${members.map(hostAndPortOf).join()}`;
 
 /**
- * Returns the first line of the server's config file: a comment with a hash of the user's settings and triggers. A
- * running server needs a restart if it was started with a different first line.
+ * Returns the first line of the server's config file: a comment with a hash of the user's settings and triggers. It
+ * shows whether a running server needs a restart.
  */
 function renderConfigFileHeader({ restartTrigger = "", upgradeTrigger = "", tuning }: Options, settings: Settings): string {
   const reasons = [Object.entries(settings).sort(), restartTrigger, upgradeTrigger, tuning].filter((each) => each !== undefined);
   return `# settings ${sha256(JSON.stringify(reasons))}`;
 }
 
+/** The only setting that is changed on a running server. */
+export const oplogSizeSetting = "replication.oplogSizeMB";
+
+/** Returns the oplog size in a config file, if it has one. */
+export function oplogSizeIn(file: string): Settings[string] | undefined {
+  const [, json] = /^ *"oplogSizeMB": ("[^"]*"|[\d.]+),?$/m.exec(file) ?? [];
+  return json === undefined ? undefined : (JSON.parse(json) as Settings[string]);
+}
+
 /** Checks whether a server that was started with the config file `started` needs no restart. */
-export const runsWithDesiredSettings = (started: string, options: Options, member: string): boolean =>
-  started.split("\n")[0] === renderConfigFileHeader(options, settingsFor(options, roleOf(member)));
+export function runsWithDesiredSettings(started: string, options: Options, member: string): boolean {
+  const { [oplogSizeSetting]: _, ...settings } = settingsFor(options, roleOf(member));
+  const oplogSize = oplogSizeIn(started);
+  if (oplogSize !== undefined) settings[oplogSizeSetting] = oplogSize;
+  return started.split("\n")[0] === renderConfigFileHeader(options, settings);
+}
 
 /** Renders the config file for a member's mongod or mongos. The body is JSON, which is also valid YAML. */
 export function renderServerConfigFile(

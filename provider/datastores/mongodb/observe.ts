@@ -45,6 +45,7 @@ import {
   type ReplSetStatus,
   type ReplicationInfo,
 } from "./replication";
+import { needsOplogResize } from "./oplog";
 import { memberHasDataVolume, roleOf } from "./roles";
 import { runReadCommands, pingWithoutLogin, type CommandReply } from "./mongosh";
 import type { HostStatus, Status, ServerReportedState } from "./status";
@@ -70,7 +71,9 @@ export async function observeMemberStatus(cluster: MongoDbContext, member: Membe
   if (!replication) return { is: "starting", ...prepared };
   if (replication.state === undefined)
     return { is: "silent", why: `MongoDB runs: ${replication.status.errmsg}`, ...prepared };
-  return { is: "up", ...(await observeView(guest, cluster, { ...server, told: replication })), current, ...prepared };
+  const view = await observeView(guest, cluster, { ...server, told: replication });
+  const hasOtherOplogSize = isPrimaryOrSecondary(replication) && (await needsOplogResize(guest, cluster.spec.options));
+  return { is: "up", ...view, current, ...prepared, configured: prepared.configured && !hasOtherOplogSize };
 }
 
 async function observeVolume(

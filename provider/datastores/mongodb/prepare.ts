@@ -13,7 +13,7 @@ import {
 import { sh } from "../../guest/shell";
 import { readUnitState } from "../../guest/unit";
 import { installDatabasePackages, type PackageInstallation } from "../../member/prepare";
-import { writeConfigurationFile } from "../../member/stagedSettings";
+import { readNewestVersion, writeConfigurationFile } from "../../member/stagedSettings";
 import { configureTuning } from "../../member/tuning/service";
 import type { Step } from "../../planning/step";
 import type { Member } from "../../planning/spec";
@@ -29,6 +29,7 @@ import {
   type MongoDbContext,
 } from "./configuration";
 import { getOrCreateSharedKey } from "./keyFile";
+import { resizeOplog } from "./oplog";
 import type { Options } from "./options";
 import type { Action } from "./plan";
 import { tuningProfile } from "./tuning";
@@ -63,8 +64,8 @@ export const installMongoDb: ActionHandler = async (cluster, member) => {
 };
 
 /**
- * Writes a member's key file, certificates and settings. A running server reloads the certificates immediately. The key
- * file and the settings take effect at its next start.
+ * Writes a member's key file, certificates and settings. A running server reloads the certificates and resizes its
+ * oplog immediately. The key file and the other settings take effect when the run restarts it.
  */
 export const configureMember: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
@@ -88,6 +89,7 @@ chown ${owner} ${certificateKeyFile}.new; mv ${certificateKeyFile}.new ${certifi
   await configureTuning(guest, tuningProfile(cluster.spec.options));
   const isRunning = (await readUnitState(guest, unit)) === "active";
   const started = await guest.probe(sh`cat ${startupConfigSnapshotFile} 2>/dev/null || true`);
+  if (isRunning) await resizeOplog(guest, cluster.spec.options, await readNewestVersion(guest, serverConfigFile));
   const isStaged = isRunning && !runsWithDesiredSettings(started, cluster.spec.options, member.name);
   await writeConfigurationFile(guest, serverConfigFile, text, { mode: "600", owner, isStaged });
   const needsCertificateReload =
