@@ -1,5 +1,6 @@
 import type { CertificateAuthority } from "../../document/inputs";
 import { waitUntil } from "../../waiting";
+import { isPortClosed, openClosedPort } from "../../guest/closedPort";
 import type { Guest } from "../../guest/guest";
 import type { Member } from "../../planning/spec";
 import { deriveProviderRoleLogins } from "./configuration";
@@ -25,7 +26,7 @@ export const adminRoleName = "admin";
  * Sets up a cluster's superuser roles, in this order:
  * 1. Creates `datastores`, the role with which this Pulumi provider logs in.
  * 2. Sets the replication factor of the system keyspaces to `replicationFactor`.
- * 3. Drops Cassandra's default superuser.
+ * 3. Drops Cassandra's default superuser, and opens the client port, which was closed while it existed.
  * 4. Creates the `admin` role. This comes last, so a successful `admin` login proves that the rest is done.
  */
 export const setUpSuperuserRoles: ActionHandler = async (cluster, member, { argument: replicationFactor }) => {
@@ -35,11 +36,19 @@ export const setUpSuperuserRoles: ActionHandler = async (cluster, member, { argu
   const hasReplicationFactor = (await readClusterInfo(guest)).told?.copies.system_auth === Number(replicationFactor);
   if (!hasReplicationFactor)
     await setSystemReplication(guest, member, { providerAccount, copies: Number(replicationFactor), dataCenter });
-  for (const name of await findServingMembers(cluster)) await repairAccounts(await cluster.guest(name));
+  const serving = await Promise.all((await findServingMembers(cluster)).map(cluster.guest));
+  for (const each of serving) await repairAccounts(each);
   await executeCql(guest, member, providerAccount, `DROP ROLE IF EXISTS ${defaultSuperuser.name};`);
+  for (const each of serving) await admitClients(each);
   const admin = { name: adminRoleName, password: cluster.passwords[0] };
   if (!(await canLogIn(guest, member, admin))) await createOrUpdateRole(cluster, member, providerAccount, admin);
 };
+
+async function admitClients(guest: Guest): Promise<void> {
+  if (!(await isPortClosed(guest))) return;
+  await guest.run(nodetoolCommand("invalidatecredentialscache", defaultSuperuser.name));
+  await openClosedPort(guest);
+}
 
 /**
  * Creates a superuser role, or sets its password if the role exists. `login` is the account that runs the statement.

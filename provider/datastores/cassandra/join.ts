@@ -1,4 +1,5 @@
 import { waitUntil } from "../../waiting";
+import { openClosedPort } from "../../guest/closedPort";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { isUnitConfirmedStopped, readUnitState } from "../../guest/unit";
@@ -65,6 +66,8 @@ export const joinRing: ActionHandler = async (cluster, member, step) => {
   // A replacement member misses the writes made while it streams, so it needs a repair. A new member may hold data from
   // an earlier attempt with different tokens, so it needs a cleanup.
   await (isLost ? runFullRepair(guest) : runCleanup(guest));
+  // An interrupted bootstrap on this member may have closed the port.
+  await openClosedPort(guest);
   await markMemberAsJoined(cluster, member);
 };
 

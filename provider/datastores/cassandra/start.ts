@@ -1,5 +1,6 @@
 import { Refused } from "../../errors";
 import { waitUntil, type ProgressCounters } from "../../waiting";
+import { closePort } from "../../guest/closedPort";
 import { allowUnverifiedStartScript } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
 import { sh, enableUnitScript } from "../../guest/shell";
@@ -9,7 +10,7 @@ import { observeDataVolume, writeVolumeMarker, clearMemberStoppedMark } from "..
 import { allMemberNames } from "../../member/runContext";
 import { refuseIfVersionDiffersFromCluster } from "../../member/versions";
 import type { Member } from "../../planning/spec";
-import { dataPath, cassandraYamlPath, renderCassandraYaml, serverPackage } from "./configuration";
+import { clientPort, dataPath, cassandraYamlPath, renderCassandraYaml, serverPackage } from "./configuration";
 import type { CassandraContext } from "./cql";
 import { recordInitialSstableVersion } from "./sstableVersion";
 import { waitForHealthyRing, findMembersAcceptingClients, throwIfServerExited, shortTimeoutSeconds } from "./gates";
@@ -48,6 +49,8 @@ export const bootstrapRing: ActionHandler = async (cluster, member) => {
   await refuseIfOthersRunOrHaveData(cluster, member.name);
   const guest = await cluster.guest(member.name);
   await refuseIfVersionDiffersFromCluster(cluster, member, serverPackage);
+  // Cassandra creates a superuser with a public password. The step `secure` drops it, and opens the port again.
+  await closePort(guest, clientPort);
   await guest.write(cassandraYamlPath, renderCassandraYaml(cluster.spec, member, cluster.authority, [member]), {
     mode: "600",
     owner: "cassandra:cassandra",

@@ -1,4 +1,5 @@
 import { Refused } from "../../errors";
+import { closePort } from "../../guest/closedPort";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { observeDataVolume, writeVolumeMarker } from "../../guest/volume";
@@ -10,7 +11,7 @@ import { kSafetyQuery, waitForAllNodesUp, findRespondingNode } from "./gates";
 import { connectToMembers, readAdmintoolsConf, chooseAdmintoolsHost, backUpAdmintoolsConf } from "./hosts";
 import { readVolumeMetadata } from "./volumeNotes";
 import { applyLicenseAndParameters } from "./parameters";
-import { databaseName, databasePath, dataPath, allMembers, systemdUnit, type VerticaContext } from "./layout";
+import { clientPort, databaseName, databasePath, dataPath, allMembers, systemdUnit, type VerticaContext } from "./layout";
 import type { ActionHandler } from "./prepare";
 import { rebalanceProgress } from "./progress";
 import { checkRebalanceSpace } from "./rules";
@@ -50,7 +51,11 @@ export const createDatabase: ActionHandler = handlerThatRunsOncePerStep(async (c
         "run `pulumi up` again to plan from the current state",
       );
   }
-  await Promise.all((await connectToMembers(cluster)).map(moveDatabaseAside));
+  const guests = await connectToMembers(cluster);
+  await Promise.all(guests.map(moveDatabaseAside));
+  // The new database has no password until the step `secure`, which opens the port again.
+  const addresses = allMembers(cluster).map(({ address }) => address);
+  await Promise.all(guests.map((each) => closePort(each, clientPort, addresses)));
   const { guest, listed } = await chooseAdmintoolsHost(cluster);
   if (listed.length > 0)
     await runAdminTool(guest, "drop the partly created database", admintoolsCommand("drop_db", "-d", databaseName));

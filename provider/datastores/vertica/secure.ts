@@ -1,8 +1,10 @@
 import { randomBytes } from "node:crypto";
+import { openClosedPort } from "../../guest/closedPort";
 import type { Guest } from "../../guest/guest";
 import { trustBundleOf, listAuthorities, certificateChecksum } from "../../security/bundle";
 import { newSharedLeafCertificate } from "../../security/certificates";
 import { findRespondingNode } from "./gates";
+import { connectToMembers } from "./hosts";
 import { secretDigest, readVolumeMetadata, writeMetadataToAllVolumes } from "./volumeNotes";
 import { adminUser, type VerticaContext } from "./layout";
 import { runQueries, executeStatements, sqlLiteral } from "./vsql";
@@ -69,7 +71,7 @@ export async function areSecuritySettingsApplied(
   );
 }
 
-/** Sets the database's certificate, then its authentication records, and finally its password. */
+/** Sets the database's certificate, its authentication records and its password. Then it lets clients in. */
 export async function applySecuritySettings(cluster: VerticaContext): Promise<void> {
   const { guest } = await findRespondingNode(cluster);
   const rows = await runQueries(guest, securityQueries);
@@ -86,6 +88,7 @@ export async function applySecuritySettings(cluster: VerticaContext): Promise<vo
     "ALTER AUTHENTICATION datastores_local PRIORITY 1000",
   ]);
   if (!isPasswordSet) await executeStatements(guest, [`ALTER USER ${adminUser} IDENTIFIED BY ${sqlLiteral(password)}`]);
+  await Promise.all((await connectToMembers(cluster)).map(openClosedPort));
   await writeMetadataToAllVolumes(cluster, "password", digest);
 }
 
