@@ -2,6 +2,7 @@ import { Refused } from "../../errors";
 import { closePort } from "../../guest/closedPort";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
+import { readLastJournalLines } from "../../guest/unit";
 import { observeDataVolume, writeVolumeMarker } from "../../guest/volume";
 import { handlerThatRunsOncePerStep } from "../../member/runContext";
 import { measureDiskUsage } from "../../member/dataDirectory";
@@ -29,7 +30,10 @@ export async function markMembersAsJoined(cluster: VerticaContext, members: Memb
     const guest = await cluster.guest(member.name);
     await writeVolumeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
     // The node already runs, but outside systemd. Only an active unit stops it cleanly when the server shuts down.
-    await guest.run(sh`systemctl start ${systemdUnit}`);
+    if ((await guest.run(sh`systemctl start ${systemdUnit} 2>/dev/null || echo failed`)) === "") continue;
+    guest.log(
+      `warning: ${systemdUnit} did not start, so the node may not stop cleanly at a shutdown or start at a boot; ${await readLastJournalLines(guest, systemdUnit)}`,
+    );
   }
 }
 

@@ -70,6 +70,17 @@ export const fetchVerticaPackage: ActionHandler = async (cluster, { name }) => {
   );
 };
 
+/**
+ * Installs what Vertica expects on a host: `dialog`, the locale en_US.UTF-8, and chrony unless ntpd is there. A container
+ * has its host's clock, and gets no time daemon.
+ */
+async function installPrerequisites(guest: Guest): Promise<void> {
+  const timeDaemon = await guest.probe("[ -e /run/systemd/container ] || command -v ntpd >/dev/null || echo chrony");
+  await installPackages(guest, ["xfsprogs", "dialog", "locales", timeDaemon.trim()].filter(Boolean));
+  await guest.run(`locale -a | grep -qix 'en_US.utf-\\?8' && exit
+grep -q '^en_US.UTF-8' /etc/locale.gen || echo 'en_US.UTF-8 UTF-8' >>/etc/locale.gen; locale-gen >/dev/null`);
+}
+
 export const installVertica: ActionHandler = async (cluster, member, step) => {
   const { version } = cluster.spec.options;
   const guest = await cluster.guest(member.name);
@@ -86,7 +97,7 @@ export const installVertica: ActionHandler = async (cluster, member, step) => {
     data: `${dataDirectoryName}/${databaseName}`,
     first: preStartCommand,
   });
-  await installPackages(guest, ["xfsprogs"]);
+  await installPrerequisites(guest);
   await fetchVerticaPackage(cluster, member, step);
   const isInstalled = async () => (await readInstalledVersion(guest, "vertica")).trim() === version;
   if (!(await isInstalled())) {
