@@ -167,7 +167,9 @@ export async function applyKSafety(cluster: VerticaContext): Promise<void> {
   const currentKSafety = await queryKSafety(guest);
   if (kSafety > currentKSafety) {
     await refuseIfSpaceIsShort(cluster, guest, (kSafety + 1) / (currentKSafety + 1));
-    const commandLine = admintoolsCommand("rebalance_data", "-d", databaseName, "-k", String(kSafety));
+    // No documented SQL function adds buddy projections: `rebalance_cluster` keeps the K-safety. This tool has no flag
+    // that turns off its password prompt, so it gets a placeholder, which the trusted local login does not check.
+    const commandLine = admintoolsCommand("rebalance_data", "-d", databaseName, "-k", String(kSafety), "-p", "unused");
     await runAdminTool(guest, "replicate all rows for the higher K-safety", commandLine, rebalanceProgress(guest));
   }
   await markDesignKSafe(cluster, guest);
