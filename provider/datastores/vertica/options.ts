@@ -8,7 +8,7 @@ const forbiddenParameters: [RegExp, string][] = [
     "cannot be set, because it is for Eon mode or object storage and this package supports only Enterprise mode. Remove it",
   ],
   [
-    /^(EncryptSpreadComm|DataSSLParams|EnableSSL|SSL.*)$/i,
+    /^(EncryptSpreadComm|DataSSLParams|EnableSSL|SSL.*|(Server|Internode)TLSConfig)$/i,
     "cannot be set, because this package manages TLS with the cluster's own CA and certificates. Remove it",
   ],
 ];
