@@ -16,8 +16,9 @@ import {
   type CassandraContext,
 } from "./cql";
 import { findServingMembers } from "./gates";
-import { readClusterInfo, nodetoolCommand, replicatedSystemKeyspaces } from "./nodetool";
+import { requireClusterInfo, nodetoolCommand, replicatedSystemKeyspaces, type ClusterInfo } from "./nodetool";
 import type { ActionHandler } from "./prepare";
+import { maxAuthReplicationFactor } from "./seeds";
 
 /** The name of the superuser role with which users log in. Its password is the cluster's `password` argument. */
 export const adminRoleName = "admin";
@@ -32,10 +33,8 @@ export const adminRoleName = "admin";
 export const setUpSuperuserRoles: ActionHandler = async (cluster, member, { argument: replicationFactor }) => {
   const guest = await cluster.guest(member.name);
   const providerAccount = await ensureProviderAccount(guest, member, cluster);
-  const { dataCenter } = cluster.spec.options;
-  const hasReplicationFactor = (await readClusterInfo(guest)).told?.copies.system_auth === Number(replicationFactor);
-  if (!hasReplicationFactor)
-    await setSystemReplication(guest, member, { providerAccount, copies: Number(replicationFactor), dataCenter });
+  const statements = systemReplicationStatements(cluster, await requireClusterInfo(guest), Number(replicationFactor));
+  if (statements.length > 0) await executeCql(guest, member, providerAccount, statements.join("\n"));
   const serving = await Promise.all((await findServingMembers(cluster)).map(cluster.guest));
   for (const each of serving) await repairAccounts(each);
   await executeCql(guest, member, providerAccount, `DROP ROLE IF EXISTS ${defaultSuperuser.name};`);
@@ -128,29 +127,19 @@ export async function waitForSuperuserLogin(
 /** The error text for a member that rejects every superuser login of this package. It explains how to regain access. */
 const lockoutMessage = `it rejects the logins of both \`datastores\` (this package's role) and \`cassandra\` (the default superuser). To restore access, log in as one of your own superusers and run \`CREATE ROLE cassandra WITH PASSWORD = 'cassandra' AND SUPERUSER = true AND LOGIN = true\`. Then run \`pulumi up\` again, which recreates this package's roles and drops \`cassandra\``;
 
-interface SystemReplication {
-  providerAccount: RoleCredentials;
-  copies: number;
-  dataCenter: string;
+/**
+ * Returns the statements that give each replicated system keyspace at least `copies` replicas, in different racks. A
+ * keyspace loses replicas only if the cluster shrinks below their number, and never if an operator has raised it.
+ */
+export function systemReplicationStatements({ spec }: Pick<CassandraContext, "spec">, info: ClusterInfo, copies: number): string[] {
+  const mayKeep = Math.min(spec.members.length, Object.keys(info.ring).length);
+  return replicatedSystemKeyspaces.flatMap((keyspace) => {
+    const current = info.copies[keyspace] ?? 0;
+    const desired = Math.max(copies, Math.min(current, mayKeep));
+    if (current > maxAuthReplicationFactor || (current === desired && !info.rackUnaware.includes(keyspace))) return [];
+    return `ALTER KEYSPACE ${keyspace} WITH replication = {'class': 'NetworkTopologyStrategy', ${quoteCqlString(spec.options.dataCenter)}: ${desired}};`;
+  });
 }
-
-/** Sets the replication factor of the replicated system keyspaces. */
-const setSystemReplication = (
-  guest: Guest,
-  member: Member,
-  { providerAccount, copies, dataCenter }: SystemReplication,
-): Promise<string> =>
-  executeCql(
-    guest,
-    member,
-    providerAccount,
-    replicatedSystemKeyspaces
-      .map(
-        (keyspace) =>
-          `ALTER KEYSPACE ${keyspace} WITH replication = {'class': 'NetworkTopologyStrategy', ${quoteCqlString(dataCenter)}: ${copies}};`,
-      )
-      .join("\n"),
-  );
 
 /** Repairs `system_auth` on a member. Raising the replication factor does not itself copy roles to the new replicas. */
 const repairAccounts = (guest: Guest): Promise<string> =>

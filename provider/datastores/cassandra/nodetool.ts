@@ -1,6 +1,8 @@
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { runNodetoolQuery, type NodetoolQuery } from "./queries";
+import { maxAuthReplicationFactor } from "./seeds";
+import type { RingView } from "./status";
 
 /** A server's view of its cluster, from `nodetool status` and `nodetool describecluster`. */
 export interface ClusterInfo {
@@ -12,6 +14,8 @@ export interface ClusterInfo {
   schemas: number;
   /** The replication factor of each keyspace. With several data centers, it is the highest one. */
   copies: Record<string, number>;
+  /** The keyspaces whose replication strategy ignores racks. */
+  rackUnaware: string[];
 }
 
 /** The system keyspaces that are replicated across members, as user keyspaces are. */
@@ -54,6 +58,13 @@ export async function readClusterInfo(guest: Guest): Promise<{ told?: ClusterInf
   return { told: { ring: parseRing(status.output), ...parseClusterDescription(description.output) }, why: "" };
 }
 
+/** Returns a server's view of its ring. Throws if the server does not answer. */
+export async function requireClusterInfo(guest: Guest): Promise<ClusterInfo> {
+  const { told: info, why } = await readClusterInfo(guest);
+  if (info) return info;
+  throw new Error(`nodetool does not respond on ${guest.name}: ${why}. Run \`pulumi up\` again once it responds`);
+}
+
 /**
  * Returns the nodes that `nodetool status` lists on a member, or undefined if the server does not respond. It needs one
  * query, whereas `readClusterInfo` needs two.
@@ -86,7 +97,7 @@ const parseRing = (status: string): ClusterInfo["ring"] =>
     ),
   );
 
-const parseClusterDescription = (description: string): Pick<ClusterInfo, "schemas" | "copies"> => ({
+const parseClusterDescription = (description: string): Omit<ClusterInfo, "ring"> => ({
   schemas: [...description.matchAll(/^\s+[0-9a-f-]{36}: \[/gm)].length,
   copies: Object.fromEntries(
     [...description.matchAll(/^\s+(\S+) -> Replication class: \S+ \{(.*)\}$/gm)].map(([, keyspace = "", text = ""]) => [
@@ -94,21 +105,27 @@ const parseClusterDescription = (description: string): Pick<ClusterInfo, "schema
       Math.max(0, ...[...text.matchAll(/=(\d+)/g)].map(([, count]) => Number(count))),
     ]),
   ),
+  rackUnaware: [...description.matchAll(/^\s+(\S+) -> Replication class: SimpleStrategy /gm)].map(([, name = ""]) => name),
 });
 
-/**
- * Summarises the replication factors of the keyspaces:
- * - `copies` is the highest factor among the user keyspaces.
- * - `fewest` is the lowest factor among the user keyspaces.
- * - `own` is the lowest factor among the replicated system keyspaces.
- */
-export function replicationFactorsOf({ copies }: ClusterInfo): { copies: number; fewest?: number; own: number } {
-  const userFactors = Object.entries(copies).flatMap(([name, count]) =>
-    systemKeyspaces.includes(name) ? [] : [count],
-  );
+/** Summarises the replication of the keyspaces for a member's status. */
+export function replicationFactorsOf({
+  copies,
+  rackUnaware,
+}: ClusterInfo): Pick<RingView, "copies" | "fewest" | "own" | "keyspaces"> {
+  const userKeyspaces = Object.entries(copies)
+    .filter(([name]) => !systemKeyspaces.includes(name))
+    .sort();
+  const userFactors = userKeyspaces.map(([, count]) => count);
+  const systemFactors = replicatedSystemKeyspaces.map((name) => copies[name] ?? 0);
+  const describe = ([name, count]: [string, number]) =>
+    [name, { copies: count, ...(rackUnaware.includes(name) && { ignoresRacks: true as const }) }] as const;
   return {
-    copies: Math.max(1, ...userFactors),
-    ...(userFactors.length > 0 && { fewest: Math.min(...userFactors) }),
-    own: Math.min(...replicatedSystemKeyspaces.map((name) => copies[name] ?? 0)),
+    copies: Math.max(1, ...userFactors, ...systemFactors.filter((count) => count > maxAuthReplicationFactor)),
+    ...(userFactors.length > 0 && {
+      fewest: Math.min(...userFactors),
+      keyspaces: Object.fromEntries(userKeyspaces.map(describe)),
+    }),
+    own: Math.min(...systemFactors),
   };
 }

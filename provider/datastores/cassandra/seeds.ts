@@ -15,11 +15,14 @@ export const seedsForMember = <Member extends { name: string }>(
   hasData: boolean,
 ): Member[] => selectSeeds(members).filter((seed) => hasData || seed.name !== name);
 
+/** The highest replication factor that this package gives the system keyspaces. A higher one is an operator's choice. */
+export const maxAuthReplicationFactor = 3;
+
 /**
  * Returns the replication factor of the system keyspaces for a cluster size: one replica per member, up to three. With
  * fewer replicas, losing one member could block logins.
  */
-export const authReplicationFactor = (members: number): number => Math.min(3, members);
+export const authReplicationFactor = (members: number): number => Math.min(maxAuthReplicationFactor, members);
 
 /**
  * Returns the steps that change the replication factor of `system_auth` from `from` to `to`. Each step changes it by

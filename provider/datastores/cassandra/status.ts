@@ -32,10 +32,12 @@ export interface RingView {
    * by name, and unmanaged nodes by address.
    */
   ring: Record<string, string>;
-  /** The highest replication factor of the user keyspaces. */
+  /** The highest replication factor that users have chosen, for their own keyspaces or for a system keyspace. */
   copies: number;
   /** The lowest replication factor of the user keyspaces. Absent if there are none, or if it was not observed. */
   fewest?: number;
+  /** The replication of each user keyspace. Absent if there are none, or if an earlier release stored the status. */
+  keyspaces?: Record<string, { copies: number; ignoresRacks?: true }>;
   /** The lowest replication factor of the replicated system keyspaces, such as `system_auth`. */
   own: number;
   /** Whether both the `admin` role and this package's own role have their desired passwords. */
