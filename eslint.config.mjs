@@ -54,6 +54,7 @@ const pureFiles = [
   "origin",
   "placement",
   "plan",
+  "replicas",
   "restarts",
   "roles",
   "rules",

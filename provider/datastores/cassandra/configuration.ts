@@ -5,6 +5,7 @@ import type { Member, ClusterSpec } from "../../planning/spec";
 import { trustBundleOf, listAuthorities } from "../../security/bundle";
 import { nodetoolArgsForSetting } from "./liveSettings";
 import type { Options } from "./options";
+import { rackOfMember } from "./replicas";
 
 /** The server's Debian package name and display name. The installed version is read from this package. */
 export const serverPackage = { name: "cassandra", title: "Cassandra" };
@@ -41,10 +42,6 @@ export const deriveProviderRoleLogins = (authority: CertificateAuthority): { nam
       name: "datastores",
       password: Buffer.from(hkdfSync("sha256", key, "", "administrator", 24)).toString("base64url"),
     }));
-
-/** Returns a member's rack. It depends only on the number in the member's name, so it never changes. */
-export const rackOfMember = ({ racks }: Pick<Options, "racks">, name: string): string =>
-  racks[(Number(/-(\d+)$/.exec(name)![1]) - 1) % racks.length]!;
 
 /**
  * Returns a hash of the options that take effect only after a restart. It includes `restartTrigger` and

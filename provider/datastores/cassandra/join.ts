@@ -3,6 +3,7 @@ import { openClosedPort } from "../../guest/closedPort";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { isUnitConfirmedStopped, readUnitState } from "../../guest/unit";
+import { allMemberNames } from "../../member/runContext";
 import { refuseIfVersionDiffersFromCluster } from "../../member/versions";
 import { serverPackage } from "./configuration";
 import { waitForHealthyRing, throwIfServerExited, findServingMembers } from "./gates";
@@ -50,7 +51,9 @@ export const joinRing: ActionHandler = async (cluster, member, step) => {
   // If an earlier run started this join, its streams are still running. `waitForJoinStreams` waits for them below.
   const idle = isUnitConfirmedStopped(await readUnitState(guest, systemdUnitName));
   const peer = await cluster.guest(others[0]!);
-  await waitForHealthyRing(cluster, others, peer, { except: [member.name], idle });
+  // Several members of one rack may be lost. Each stays down until its own turn.
+  const awaitingRestore = isLost ? allMemberNames(cluster).filter((name) => ![...others, member.name].includes(name)) : [];
+  await waitForHealthyRing(cluster, others, peer, { except: [member.name, ...awaitingRestore], idle });
   await refuseIfVersionDiffersFromCluster(cluster, member, serverPackage);
   if (!isLost) for (const name of others) await (await cluster.guest(name)).run(sh`touch ${cleanupNeededFlagFile}`);
   if ((await readOperationMode(guest)) === "JOINING_FAILED") await drainAndStop(guest);
@@ -62,7 +65,7 @@ export const joinRing: ActionHandler = async (cluster, member, step) => {
     await startServer(guest, [resetBootstrapOption, ...placementOptions].join(" "));
   }
   await waitForJoinStreams(guest);
-  await waitForHealthyRing(cluster, [...others, member.name], guest);
+  await waitForHealthyRing(cluster, [...others, member.name], guest, { except: awaitingRestore });
   // A replacement member misses the writes made while it streams, so it needs a repair. A new member may hold data from
   // an earlier attempt with different tokens, so it needs a cleanup.
   await (isLost ? runFullRepair(guest) : runCleanup(guest));

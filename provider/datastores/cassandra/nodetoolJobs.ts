@@ -98,9 +98,7 @@ export const removeDeadNode: ActionHandler = async (cluster, { name }, { argumen
       `cannot remove ${deadMember} from the ring, because ${name} still sees it as up. Make sure that Cassandra is stopped on ${deadMember}, then run \`pulumi up\` again`,
     );
   await runNodetoolJob(guest, `remove ${deadMember} from the ring`, ["removenode", id], workers);
-  await waitForHealthyRing(
-    cluster,
-    (await findServingMembers(cluster)).filter((each) => allMemberNames(cluster).includes(each) && each !== deadMember),
-    guest,
-  );
+  const remaining = (await findServingMembers(cluster)).filter((each) => each !== deadMember);
+  const except = allMemberNames(cluster).filter((each) => ![...remaining, deadMember].includes(each));
+  await waitForHealthyRing(cluster, remaining, guest, { except });
 };

@@ -64,7 +64,8 @@ export function planClusterChanges(desired: DesiredClusterState, observed: Recor
   const membership = groupMembersForPlanning(desired, observed, memberStatusModel.afterServerReplaced);
   const { counted } = membership;
   if (desired.state === "stopped") return planStop(desired.members, counted);
-  const refusal = checkSafetyRules({ ...membership, replaced: desired.replace ?? [] });
+  const { racks } = (desired.options ?? {}) as { racks?: string[] };
+  const refusal = checkSafetyRules({ ...membership, replaced: desired.replace ?? [], racks });
   if (refusal) throw refusal;
 
   const context = buildPlanContext(planContextOf(desired, observed, membership, upgradePaths));

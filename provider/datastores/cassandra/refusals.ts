@@ -2,9 +2,10 @@ import { Refused } from "../../errors";
 import type { Guest } from "../../guest/guest";
 import { parseKeyValues, sh } from "../../guest/shell";
 import { isUnitDown, readUnitState } from "../../guest/unit";
-import { rackPropertiesFile, rackOfMember, runningConfigSnapshotPath, parseCassandraYaml } from "./configuration";
+import { rackPropertiesFile, runningConfigSnapshotPath, parseCassandraYaml } from "./configuration";
 import type { CassandraContext } from "./cql";
 import { heapSizeInMib } from "./options";
+import { rackOfMember } from "./replicas";
 import { systemdUnitName } from "./unit";
 
 /** Refuses options that would prevent a server from starting at its next boot. Call it before writing them. */

@@ -16,6 +16,7 @@ import {
 import type { Membership as BaseMembership } from "../../member/membership";
 import { adviceOnResyncingMember } from "../../planning/remedies";
 import { type MajorUpgrade } from "../../planning/versions";
+import { checkReplicasSurvive, rackOfMember } from "./replicas";
 import {
   maxReplicationFactor,
   describeMembers,
@@ -32,6 +33,8 @@ import {
 interface Membership extends BaseMembership<Status> {
   /** Members whose server is about to be replaced. */
   replaced: string[];
+  /** The cluster's racks. Undefined while they are unknown in a preview. */
+  racks?: string[];
 }
 
 type Rule = RuleOf<Membership>;
@@ -167,26 +170,20 @@ const checkSafeToBootstrap: Rule = ({ counted, staying }) => {
   );
 };
 
-/**
- * Refuses if so many members lost their data that an acknowledged write may be gone. A quorum of replicas acknowledges
- * each write. With three replicas, for example, the data of one member can safely be lost, but not that of two.
- */
+/** Refuses if so many members lost their data that an acknowledged write may be gone. */
 const checkReplicaQuorumSurvives: Rule = (membership) => {
-  const { counted } = membership;
+  const { counted, forgotten, racks } = membership;
   const lost = findMissingOwners(membership);
   // A lost member that has some data is exempt. Either an earlier run passed this check and started streaming to it, or
   // it finished joining and the run was interrupted before its volume was marked.
   const mayHaveData = (status: Status) => status.is !== "down" || status.data;
   const isRestoreInProgress = lost.length === 1 && memberNamesWhere(counted, mayHaveData).includes(lost[0]!);
+  if (lost.length === 0 || isRestoreInProgress) return undefined;
   const serving = runningMembers(counted).filter(([, status]) => isServing(status));
-  const copies = Math.min(...serving.map(([, { fewest = Infinity, own }]) => Math.min(fewest, own)));
-  if (lost.length === 0 || isRestoreInProgress || lost.length <= Math.floor(copies / 2)) return undefined;
-  const replicaCount = copies === 1 ? "one replica" : `${copies} replicas`;
-  return new Refused(
-    "cannot restore lost members, because some rows may have lost a quorum of their replicas",
-    `${describeMembers(counted)}; the data of ${lost.join(", ")} is gone, and some rows had only ${replicaCount}`,
-    `attach the volumes that hold their data. If the volumes are lost, acknowledged writes may be lost too, so restore a backup into a new cluster. To continue with the remaining data instead, ${removeNodeInstructions(lost, serving[0]![0])}`,
-  );
+  const owners = [...memberNamesFromStatuses(counted), ...forgotten].filter((name) => ownsTokens(counted, name));
+  const loss = { lost, owners, rackOf: racks && ((name: string) => rackOfMember({ racks }, name)) };
+  const advice = { evidence: describeMembers(counted), removeNodes: removeNodeInstructions(lost, serving[0]![0]) };
+  return serving.map(([, view]) => checkReplicasSurvive(view, loss, advice)).find(Boolean);
 };
 
 /** Refuses to restore a lost member while another is decommissioning, because each would wait for the other. */
