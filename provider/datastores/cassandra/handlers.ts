@@ -11,13 +11,13 @@ import { stopAndKeepStopped, decommissionAndStop } from "./leave";
 import { cleanupNeededFlagFile } from "./observe";
 import type { Action } from "./plan";
 import { configureMember, installCassandra, type ActionHandler } from "./prepare";
+import { forgetRepairedRanges, repairRangesOfLostMember } from "./repair";
 import { rebuildMemberServer, shutDownForUpgrade, resizeMemberServer, restartMember, stagedRestart } from "./restart";
 import { bootstrapRing, markMemberAsJoined, startMember } from "./start";
 import {
   runFullRepair,
   runCleanup,
   removeDeadNode,
-  repairMember,
   cleanUpAfterJoins,
   upgradeSstables,
 } from "./nodetoolJobs";
@@ -33,6 +33,7 @@ const verify: ActionHandler = async (cluster, member) => {
     await runCleanup(guest);
     await runFullRepair(guest);
   }
+  await forgetRepairedRanges(guest);
   await markMemberAsJoined(cluster, member);
 };
 
@@ -45,7 +46,7 @@ export const handlersByAction: Record<Action, ActionHandler> = {
   secure: setUpSuperuserRoles,
   start: startMember,
   clean: (cluster, member) => moveOldDataAside(cluster, member, dataPath, [cleanupNeededFlagFile]),
-  repair: repairMember,
+  repair: repairRangesOfLostMember,
   join: joinRing,
   remove: removeDeadNode,
   tidy: cleanUpAfterJoins,

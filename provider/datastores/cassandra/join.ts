@@ -10,6 +10,7 @@ import { waitForHealthyRing, throwIfServerExited, findServingMembers } from "./g
 import { readRing } from "./nodetool";
 import { cleanupNeededFlagFile } from "./observe";
 import { writeAndApplySettings, type ActionHandler } from "./prepare";
+import { forgetRepairedRanges } from "./repair";
 import { markMemberAsJoined, startServer, drainAndStop } from "./start";
 import { createProgressMeter } from "./progress";
 import { readOperationMode, stallTimeoutSeconds } from "./streams";
@@ -69,6 +70,7 @@ export const joinRing: ActionHandler = async (cluster, member, step) => {
   // A replacement member misses the writes made while it streams, so it needs a repair. A new member may hold data from
   // an earlier attempt with different tokens, so it needs a cleanup.
   await (isLost ? runFullRepair(guest) : runCleanup(guest));
+  if (isLost) for (const name of others) await forgetRepairedRanges(await cluster.guest(name), member.name);
   // An interrupted bootstrap on this member may have closed the port.
   await openClosedPort(guest);
   await markMemberAsJoined(cluster, member);

@@ -54,19 +54,6 @@ export const runFullRepair = (guest: Guest): Promise<void> =>
 export const runCleanup = (guest: Guest): Promise<void> =>
   runNodetoolJob(guest, "clean up data that it no longer owns", ["cleanup"]);
 
-/**
- * Runs a full repair between a member and all other members that are up. It first waits until they all see each other,
- * because the repair silently skips a member that appears to be down.
- */
-export const repairMember: ActionHandler = async (cluster, { name }) => {
-  const guest = await cluster.guest(name);
-  const servingNames = await findServingMembers(cluster);
-  await waitForHealthyRing(cluster, servingNames, guest, {
-    except: allMemberNames(cluster).filter((each) => !servingNames.includes(each)),
-  });
-  await runFullRepair(guest);
-};
-
 /** Runs `nodetool cleanup`, which drops the data that now belongs to members that joined later. */
 export const cleanUpAfterJoins: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);

@@ -192,14 +192,19 @@ const planBootstrap = ({ serving, joining }: PlanContext): Step<"bootstrap" | "s
 /**
  * Plans the restore of members that lost their data, and the removal of permanently dead members from the ring.
  *
- * The serving members are repaired first. Without the repair, data could be streamed from a replica that missed a
+ * Their token ranges are repaired first. Without the repair, data could be streamed from a replica that missed a
  * write, and that write could be lost.
  */
 function planLostMemberRecovery({ lost, dead, serving, observed }: PlanContext): Step<"repair" | "remove" | "join">[] {
   // A lost member that is running is already streaming, so the repair has already been done for it.
-  const isAnyDown = [...dead, ...lost.filter((name) => observed[name]!.is === "down")].length > 0;
+  const down = [...dead, ...lost.filter((name) => observed[name]!.is === "down")];
   return [
-    ...sequentialSteps("repair", isAnyDown && serving.length > 1 ? serving : []),
+    ...(serving.length > 1 ? down : []).map((name) => ({
+      do: "repair" as const,
+      on: serving.slice(0, 1),
+      argument: name,
+      note: `the token ranges of ${name}`,
+    })),
     ...dead.map((name) => ({
       do: "remove" as const,
       on: serving.slice(0, 1),
