@@ -1,4 +1,5 @@
 import type { CertificateAuthority } from "../../document/inputs";
+import { Refused } from "../../errors";
 import { waitUntil } from "../../waiting";
 import { isPortClosed, openClosedPort } from "../../guest/closedPort";
 import type { Guest } from "../../guest/guest";
@@ -115,13 +116,26 @@ export async function waitForSuperuserLogin(
           (await findWorkingProviderLogin(guest, member, authority)) ??
           ((await canLogIn(guest, member, defaultSuperuser)) ? defaultSuperuser : undefined);
       } catch (error) {
-        if (error instanceof AuthenticationUnavailable) return error.message;
-        throw error;
+        if (!(error instanceof AuthenticationUnavailable)) throw error;
+        await refuseIfNoLoginIsPossible(guest);
+        return error.message;
       }
+      if (account === undefined) await refuseIfNoLoginIsPossible(guest);
       return account !== undefined || lockoutMessage;
     },
   );
   return account!;
+}
+
+/** Throws if a ring of one member wants several replicas of its roles, so that it can neither log anyone in nor grow. */
+async function refuseIfNoLoginIsPossible(guest: Guest): Promise<void> {
+  const { ring, copies } = await requireClusterInfo(guest);
+  if (Object.keys(ring).length > 1 || (copies.system_auth ?? 1) < 2) return;
+  throw new Refused(
+    "cannot log in to a ring that has fewer members than a quorum of `system_auth`",
+    `${guest.name} is the only member, and system_auth has replication factor ${copies.system_auth}`,
+    `if this cluster has never accepted a login, run \`sudo systemctl stop cassandra\` on ${guest.name}, then \`npx pulumi-openstack-datastores set-aside ${guest.name}\`, \`pulumi refresh\` and \`pulumi up\``,
+  );
 }
 
 /** The error text for a member that rejects every superuser login of this package. It explains how to regain access. */

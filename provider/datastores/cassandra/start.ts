@@ -44,20 +44,33 @@ export async function markMemberAsJoined(cluster: CassandraContext, member: Memb
   await writeAndApplySettings(cluster, member);
 }
 
+/**
+ * The settings that the first start of a new ring leaves out. That start creates `system_auth` with `default_keyspace_rf`
+ * replicas, and with more than one, no login would reach a quorum. The guardrails must not exceed that setting.
+ */
+const needsSeveralMembers = /^(default_keyspace_rf|minimum_replication_factor_(warn|fail)_threshold)$/;
+
 /** Bootstraps a ring of one member, which is its own seed. No other member may be running or have data. */
-export const bootstrapRing: ActionHandler = async (cluster, member) => {
+export const bootstrapRing: ActionHandler = async (cluster, member, step) => {
   await refuseIfOthersRunOrHaveData(cluster, member.name);
   const guest = await cluster.guest(member.name);
   await refuseIfVersionDiffersFromCluster(cluster, member, serverPackage);
+  const { spec } = cluster;
+  const settings = Object.entries(spec.options.configuration);
+  const firstSettings = settings.filter(([key]) => !needsSeveralMembers.test(key));
+  const firstSpec = { ...spec, options: { ...spec.options, configuration: Object.fromEntries(firstSettings) } };
   // Cassandra creates a superuser with a public password. The step `secure` drops it, and opens the port again.
   await closePort(guest, clientPort);
-  await guest.write(cassandraYamlPath, renderCassandraYaml(cluster.spec, member, cluster.authority, [member]), {
+  await guest.write(cassandraYamlPath, renderCassandraYaml(firstSpec, member, cluster.authority, [member]), {
     mode: "600",
     owner: "cassandra:cassandra",
   });
   await startServer(guest);
   await waitForHealthyRing(cluster, [member.name], guest);
   await markMemberAsJoined(cluster, member);
+  if (firstSettings.length === settings.length) return;
+  await drainAndStop(guest);
+  await startMember(cluster, member, step);
 };
 
 /** Refuses to bootstrap while another member is running or has data, because two separate rings would accept writes. */
