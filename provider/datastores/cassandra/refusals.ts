@@ -6,10 +6,12 @@ import { rackPropertiesFile, runningConfigSnapshotPath, parseCassandraYaml } fro
 import type { CassandraContext } from "./cql";
 import { heapSizeInMib } from "./options";
 import { rackOfMember } from "./replicas";
+import { refuseUnusableRuntimes } from "./runtimes";
 import { systemdUnitName } from "./unit";
 
 /** Refuses options that would prevent a server from starting at its next boot. Call it before writing them. */
 export async function refuseUnusableOptions(cluster: CassandraContext, guest: Guest): Promise<void> {
+  if (isUnitDown(await readUnitState(guest, systemdUnitName))) await refuseUnusableRuntimes(guest);
   await refuseLargeHeap(cluster, guest);
   await refusePlacementChange(cluster, guest);
 }
