@@ -45,6 +45,7 @@ const pureMemberFiles = ["membership", "model", "planContext", "rules", "status"
 /** The names of the pure files of a datastore. A planner may import only these. */
 const pureFiles = [
   "decision",
+  "downtime",
   "evidence",
   "upgradePaths",
   "lockout",

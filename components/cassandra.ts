@@ -46,6 +46,13 @@ export interface CassandraClusterArgs extends ClusterArgs {
    */
   heap?: pulumi.Input<string>;
   /**
+   * Keyspaces and tables, such as `"reaper_db"` or `"shop.sessions"`, whose `gc_grace_seconds` do not keep a member from
+   * starting after a longer downtime. Deleted rows can return in them. A change needs no restart.
+   *
+   * @default `[]`
+   */
+  gcGraceExemptions?: string[];
+  /**
    * Settings as in `cassandra.yaml`: `{ compaction_throughput: "64MiB/s" }`. Settings that the package manages are
    * refused. The preview shows which changes need a rolling restart.
    *
@@ -137,7 +144,7 @@ export class CassandraCluster extends pulumi.ComponentResource {
       withDynamicProvider(withInheritedAliases(opts)),
     );
     if (opts?.urn) return;
-    const { version, heap, numTokens, configuration = {}, dataCenter = "dc1" } = securedArgs;
+    const { version, heap, numTokens, gcGraceExemptions, configuration = {}, dataCenter = "dc1" } = securedArgs;
     const common = createCluster({
       name: clusterName,
       resource: name,
@@ -153,6 +160,7 @@ export class CassandraCluster extends pulumi.ComponentResource {
           racks: racksOf(args),
           numTokens,
           heap,
+          gcGraceExemptions,
           configuration,
         },
         rootPassword: securedArgs.password,
@@ -178,7 +186,7 @@ const racksOf = ({ availabilityZones = ["rack1"] }: ClusterArgs): pulumi.Input<s
 
 const validation: ClusterValidation<CassandraClusterArgs> = {
   ...numberedMemberValidation,
-  ownArguments: ["version", "dataCenter", "numTokens", "heap", "configuration", "password", "packages"],
+  ownArguments: ["version", "dataCenter", "numTokens", "heap", "gcGraceExemptions", "configuration", "password", "packages"],
   combinationErrors: (args, cluster) => [...memberCountErrors(args), ...rackErrors(args, cluster)],
 };
 

@@ -32,6 +32,7 @@ const describeChangedSettings = (previous: Options, desired: Options): string[] 
   ...differingKeys(previous.configuration, desired.configuration)
     .sort()
     .map((key) => (isLive(key, previous, desired) ? `${key} live` : `${key} at a restart`)),
+  ...differingKeys({ gcGraceExemptions: previous.gcGraceExemptions }, { gcGraceExemptions: desired.gcGraceExemptions }),
   ...(["heap", "restartTrigger", "tuning", "upgradeTrigger"] as const)
     .filter((key) => previous[key] !== desired[key])
     .map((key) => `${key} at a restart`),

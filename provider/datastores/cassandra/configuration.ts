@@ -69,6 +69,15 @@ const tls = {
   truststore: caCertificateFile,
 };
 
+/** Returns `gcGraceExemptions` as options of Cassandra's startup check. */
+function exclusionsOf({ gcGraceExemptions = [] }: Options): Record<string, string> {
+  const exclusions = {
+    excluded_keyspaces: gcGraceExemptions.filter((name) => !name.includes(".")).join(),
+    excluded_tables: gcGraceExemptions.filter((name) => name.includes(".")).join(),
+  };
+  return Object.fromEntries(Object.entries(exclusions).filter(([, names]) => names !== ""));
+}
+
 /** Returns the contents of cassandra.yaml for one member. */
 export function renderCassandraYaml(
   spec: ClusterSpec<Options>,
@@ -112,7 +121,7 @@ export function renderCassandraYaml(
     // This matches Apache's default file. Without it, a member whose disk fails keeps running and returns stale rows.
     disk_failure_policy: "stop",
     // Refuse to start after being down for longer than `gc_grace_seconds`, because deleted rows would reappear.
-    startup_checks: { check_data_resurrection: { enabled: true, heartbeat_file: heartbeatFile } },
+    startup_checks: { check_data_resurrection: { enabled: true, heartbeat_file: heartbeatFile, ...exclusionsOf(options) } },
     ...options.configuration,
   };
   const lines = Object.entries(settings).map(([key, value]) => `${key}: ${JSON.stringify(value)}\n`);

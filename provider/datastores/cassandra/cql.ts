@@ -76,15 +76,23 @@ export class AuthenticationUnavailable extends Error {
 }
 
 /** Checks whether a member accepts an account's password. Throws if the member cannot verify it. */
-export async function canLogIn(guest: Guest, member: MemberAddress, account: RoleCredentials): Promise<boolean> {
+export const canLogIn = async (guest: Guest, member: MemberAddress, account: RoleCredentials): Promise<boolean> =>
+  (await queryIfLoginWorks(guest, member, account, "SELECT key FROM system.local;")) !== undefined;
+
+/** Like `queryCql`, but returns undefined if the member rejects the account's password. */
+export async function queryIfLoginWorks(
+  guest: Guest,
+  member: MemberAddress,
+  account: RoleCredentials,
+  statements: string,
+): Promise<string | undefined> {
   try {
-    await queryCql(guest, member, account, "SELECT key FROM system.local;");
-    return true;
+    return await queryCql(guest, member, account, statements);
   } catch (error) {
     // Check this first, because Cassandra also reports this failure as "Bad credentials".
     if (String(error).includes("Unable to perform authentication")) throw new AuthenticationUnavailable(guest.name);
     if (/Bad credentials|AuthenticationFailed|username and\/or password are incorrect/i.test(String(error)))
-      return false;
+      return undefined;
     throw error;
   }
 }

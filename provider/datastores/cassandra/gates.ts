@@ -151,11 +151,12 @@ export async function throwIfServerExited(guest: Guest): Promise<void> {
   const log = await guest.probe(
     sh`journalctl -q -o cat -n 400 -u ${systemdUnitName} | grep -E 'ERROR|Exception|not started' | tail -n 3 || true`,
   );
-  if (log.includes("gc_grace_seconds"))
+  const [, tables] = /gc_grace_seconds.*Invalid tables: (\S+)/.exec(log) ?? [];
+  if (tables !== undefined)
     throw new Refused(
       "cannot start a member that was down for longer than gc_grace_seconds, because deleted rows could reappear",
-      `Cassandra on ${guest.name} exited: ${log.trim()}`,
-      `if other members kept running, replace this member: ${adviceOnResyncingMember(guest.name)}. Only if all members went down together, run \`sudo rm ${heartbeatFile}\` on each of them, then run \`pulumi up\` again`,
+      `${guest.name} was down for longer than gc_grace_seconds of ${tables.replaceAll(",", ", ")}`,
+      `if deleted rows may return in these tables, add them to \`gcGraceExemptions\` and run \`pulumi up\`. Otherwise, if other members kept running, ${adviceOnResyncingMember(guest.name)}. Only if all members went down together, run \`sudo rm ${heartbeatFile}\` on each of them, then run \`pulumi up\` again`,
     );
   throw new Error(
     `Cassandra on ${guest.name} exited: ${log.trim() || (await readLastJournalLines(guest, systemdUnitName))}. Check \`sudo journalctl -u ${systemdUnitName}\` on that member, fix the cause, and run \`pulumi up\` again`,

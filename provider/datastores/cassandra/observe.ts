@@ -33,7 +33,8 @@ import {
   runningConfigSnapshotPath,
   serverPackage,
 } from "./configuration";
-import { canLogIn, AuthenticationUnavailable, type CassandraContext } from "./cql";
+import { canLogIn, queryIfLoginWorks, AuthenticationUnavailable, type CassandraContext } from "./cql";
+import { gcGraceQuery, parseShortGcGrace } from "./downtime";
 import { sstableVersionFile } from "./sstableVersion";
 import { findMembersWithClosedCqlPort, memberNameByAddress } from "./gates";
 import { readNodetoolOutput, readClusterInfo, replicationFactorsOf, type ClusterInfo } from "./nodetool";
@@ -137,7 +138,7 @@ async function buildRingView(
       ]),
     ),
     ...replicationFactorsOf(info),
-    secured: isNormal && (await isSecured(cluster, guest, member)),
+    ...(isNormal ? await observeThroughCql(cluster, guest, member) : { secured: false }),
     space: await measureDiskUsage(guest, `${dataPath}/data`),
   };
 }
@@ -148,15 +149,26 @@ function stateFromStatusCode(statusCode: string | undefined): RingView["state"] 
   return ({ J: "joining", L: "leaving" } as const)[statusCode[1]!] ?? "normal";
 }
 
-/** Checks whether both the `admin` role and this package's own role can log in with their desired passwords. */
-async function isSecured({ passwords, authority }: CassandraContext, guest: Guest, member: Member): Promise<boolean> {
+/**
+ * Checks whether both the `admin` role and this package's own role can log in with their desired passwords. The second
+ * login also reads the tables' `gc_grace_seconds`.
+ */
+async function observeThroughCql(
+  { passwords, authority }: CassandraContext,
+  guest: Guest,
+  member: Member,
+): Promise<Pick<RingView, "secured" | "shortGcGrace">> {
   const providerAccount = deriveProviderRoleLogins(authority)[0]!;
-  const admin = { name: "admin", password: passwords[0] };
   try {
-    return (await canLogIn(guest, member, admin)) && (await canLogIn(guest, member, providerAccount));
+    const output = await queryIfLoginWorks(guest, member, providerAccount, gcGraceQuery);
+    const shortGcGrace = parseShortGcGrace(output ?? "");
+    return {
+      secured: output !== undefined && (await canLogIn(guest, member, { name: "admin", password: passwords[0] })),
+      ...(Object.keys(shortGcGrace).length > 0 && { shortGcGrace }),
+    };
   } catch (error) {
     // Still report this member's status, so that the plan can start the members that hold the accounts' replicas.
-    if (error instanceof AuthenticationUnavailable) return false;
+    if (error instanceof AuthenticationUnavailable) return { secured: false };
     throw error;
   }
 }

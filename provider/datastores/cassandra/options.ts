@@ -50,6 +50,13 @@ export const optionsSchema = z.strictObject({
     .regex(/^[1-9]\d*[MG]$/, heapError)
     .optional(),
   packages: packageSourceSchema,
+  /** The keyspaces and tables whose `gc_grace_seconds` do not limit how long a member may be down. */
+  gcGraceExemptions: z
+    .array(
+      z.string().regex(/^\w{1,48}(\.\w{1,222})?$/, mustBeMessage("a keyspace or a table, such as reaper_db or shop.sessions")),
+      mustBeMessage("a list of keyspaces and tables"),
+    )
+    .optional(),
   configuration: z
     .record(
       z

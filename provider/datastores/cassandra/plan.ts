@@ -13,6 +13,7 @@ import {
 import { planShutdown } from "../../planning/shutdown";
 import type { DesiredClusterState } from "../../planning/spec";
 import { defaultCaNames } from "../../security/authorities";
+import { withDowntimeWarning } from "./downtime";
 import { upgradePaths } from "./upgradePaths";
 import { memberStatusModel } from "./model";
 import { checkNoCrossVersionStreaming, checkSafetyRules } from "./rules";
@@ -61,10 +62,17 @@ export type Action =
  * 4. Members that are being removed decommission.
  */
 export function planClusterChanges(desired: DesiredClusterState, observed: Record<string, Status>): Step<Action>[] {
+  return withDowntimeWarning(planSteps(desired, observed), Object.entries(observed), optionsOf(desired).gcGraceExemptions);
+}
+
+/** Returns the options that planning depends on. They are undefined while they are unknown in a preview. */
+const optionsOf = ({ options }: DesiredClusterState): { racks?: string[]; gcGraceExemptions?: string[] } => options ?? {};
+
+function planSteps(desired: DesiredClusterState, observed: Record<string, Status>): Step<Action>[] {
   const membership = groupMembersForPlanning(desired, observed, memberStatusModel.afterServerReplaced);
   const { counted } = membership;
   if (desired.state === "stopped") return planStop(desired.members, counted);
-  const { racks } = (desired.options ?? {}) as { racks?: string[] };
+  const { racks } = optionsOf(desired);
   const refusal = checkSafetyRules({ ...membership, replaced: desired.replace ?? [], racks });
   if (refusal) throw refusal;
 

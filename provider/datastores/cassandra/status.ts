@@ -40,6 +40,8 @@ export interface RingView {
   keyspaces?: Record<string, { copies: number; ignoresRacks?: true }>;
   /** The lowest replication factor of the replicated system keyspaces, such as `system_auth`. */
   own: number;
+  /** The `gc_grace_seconds` of each user table for which they are less than a day. Absent if there is none. */
+  shortGcGrace?: Record<string, number>;
   /** Whether both the `admin` role and this package's own role have their desired passwords. */
   secured: boolean;
   /** Whether the server runs with all desired settings, so that no restart is pending. */
