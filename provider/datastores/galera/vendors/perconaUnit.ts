@@ -11,12 +11,16 @@ interface UnitScript {
  * A script that recovers the Galera position (state UUID and seqno) of the data, and passes it to the server through
  * systemd's environment. It wraps Percona's own recovery script, and skips it on a member without data, where it would
  * fail.
+ *
+ * It first deletes the partial copy that an interrupted state transfer has left, because Percona's transfer script exits
+ * if that directory exists. Percona's own unit empties the whole data directory instead.
  */
 const startPositionScript: UnitScript = {
   path: "/usr/local/lib/datastores/note-position",
   text: `#!/bin/sh
 systemctl unset-environment _WSREP_START_POSITION
-[ -e ${dataPath}/ibdata1 ] || exit 0
+rm -rf ${dataPath}/sst-xb-tmpdir
+[ -e ${dataPath}/ibdata1 ] && [ ! -e ${dataPath}/sst_in_progress ] || exit 0
 position=$(/usr/bin/mysql-systemd galera-recovery) || exit 1
 systemctl set-environment _WSREP_START_POSITION="$position"
 `,
