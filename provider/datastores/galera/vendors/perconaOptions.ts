@@ -39,6 +39,9 @@ export function validatePerconaSetting(
   if (Object.hasOwn(managedSettings, name)) return `cannot be set, because ${managedSettings[name]}. Remove it`;
   if (version === "8.4" && optionsRemovedIn84.includes(name) && !normalizeOptionName(key).startsWith("loose_"))
     return "cannot be set, because Percona XtraDB Cluster 8.4 no longer has this option and would not start. Remove it";
+  // docs.percona.com/percona-xtradb-cluster/8.4/limitation.html
+  if (["log_bin", "log_bin_index"].includes(name) && /\.[^/]*$/.test(configuredValue(name, configuration)))
+    return "cannot have a dot in its file name, because state transfers would fail. Use a name such as mysql-bin";
   // docs.percona.com/percona-xtradb-cluster/8.4/strict-mode.html
   const isStrict = !/^(DISABLED|PERMISSIVE|0|1)$/i.test(configuredValue("pxc_strict_mode", configuration));
   if (isStrict && name === "log_output" && /^TABLE$/i.test(configuredValue(name, configuration)))
