@@ -189,15 +189,6 @@ export const optionsSchema = z
         mustBeMessage("an object whose keys are option names"),
       )
       .superRefine((configuration, context) => {
-        for (const [key, value] of Object.entries(configuration).filter(
-          ([name]) => optionNameWithoutPrefixes(name) === providerOptionsSettingName,
-        ))
-          for (const message of validateProviderOptions(String(value)))
-            context.addIssue({
-              code: "custom",
-              path: [key],
-              message: `contains an invalid provider option: ${message}`,
-            });
         for (const [key, value] of Object.entries(configuration)) {
           // MariaDB accepts abbreviated option names.
           const [allowedValues, requirement] =
@@ -208,6 +199,17 @@ export const optionsSchema = z
         }
       })
       .default({}),
+  })
+  .superRefine(({ vendor, configuration }, context) => {
+        for (const [key, value] of Object.entries(configuration).filter(
+          ([name]) => optionNameWithoutPrefixes(name) === providerOptionsSettingName,
+        ))
+          for (const message of validateProviderOptions(String(value), vendor))
+            context.addIssue({
+              code: "custom",
+              path: ["configuration", key],
+              message: `contains an invalid provider option: ${message}`,
+            });
   })
   .superRefine(({ version: desiredVersion, configuration }, context) => {
     for (const key of Object.keys(configuration).filter((option) => isRemovedOption(option, desiredVersion)))

@@ -50,6 +50,14 @@ const allowedOptions = new Map([
   ...defineOptions(false, buffer, { "socket.recv_buf_size": "auto", "socket.send_buf_size": "auto" }),
 ]);
 
+/** The defaults in which Percona's build of Galera differs. */
+const perconaDefaults: Record<string, string> = {
+  "cert.optimistic_pa": "no",
+  "evs.send_window": "10",
+  "evs.user_send_window": "4",
+  "gcs.fc_limit": "100",
+};
+
 /** The reasons why users cannot set certain Galera provider options, by pattern of the option name. */
 const forbiddenReasons: [RegExp, string][] = [
   [/^gcache\.size$/, "`gcacheSize` sets it"],
@@ -86,9 +94,9 @@ function durationToSeconds(text: string): number {
  * Returns an error for each conflict between provider options. A running member accepts some of these combinations, but
  * then fails at its next start. The limits were found by testing real members.
  */
-function findConflicts(text: string): string[] {
+function findConflicts(text: string, vendor: string): string[] {
   const given = new Map(parseProviderOptions(text));
-  const valueOf = (key: string) => given.get(key) ?? providerOptionDefault(key);
+  const valueOf = (key: string) => given.get(key) ?? providerOptionDefault(key, vendor);
   const keepalive = durationToSeconds(valueOf("evs.keepalive_period"));
   const suspect = durationToSeconds(valueOf("evs.suspect_timeout"));
   const inactive = durationToSeconds(valueOf("evs.inactive_timeout"));
@@ -112,9 +120,9 @@ function findConflicts(text: string): string[] {
 }
 
 /** Validates the user's provider options. Returns the error messages, each of which names the option. */
-export function validateProviderOptions(text: string): string[] {
+export function validateProviderOptions(text: string, vendor: string): string[] {
   const errors = findInvalidOptions(text);
-  return errors.length > 0 ? errors : findConflicts(text);
+  return errors.length > 0 ? errors : findConflicts(text, vendor);
 }
 
 function findInvalidOptions(text: string): string[] {
@@ -166,7 +174,8 @@ export const userProviderOptions = (text: string): [string, string][] =>
 
 export const isProviderOption = (setting: string): boolean => allowedOptions.has(setting);
 export const isDynamicProviderOption = (setting: string): boolean => allowedOptions.get(setting)?.live === true;
-export const providerOptionDefault = (setting: string): string => allowedOptions.get(setting)!.defaultValue;
+export const providerOptionDefault = (setting: string, vendor: string): string =>
+  (vendor === "percona" ? perconaDefaults[setting] : undefined) ?? allowedOptions.get(setting)!.defaultValue;
 
 /**
  * Returns the name of the system variable for a provider option, such as `wsrep_provider_gcs_fc_limit`. These variables

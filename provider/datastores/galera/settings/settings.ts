@@ -239,7 +239,7 @@ async function valuesAtNextStart(
   const given = parseSettings(options);
   const parts = settings
     .filter(isProviderOption)
-    .map((key): [string, string] => [key, given.get(key)?.replace(/^.* = /, "") ?? providerOptionDefault(key)]);
+    .map((key): [string, string] => [key, given.get(key)?.replace(/^.* = /, "") ?? providerOptionDefault(key, guest.vendor.name)]);
   const variables = settings.filter((key) => !isProviderOption(key));
   if (variables.length === 0) return new Map(parts);
   const next = await queryVariablesAtNextStart(
