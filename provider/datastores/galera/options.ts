@@ -10,7 +10,7 @@ import {
 import { isRemovedOption } from "./settings/removedOptions";
 import { perconaVersions, validatePerconaSetting } from "./vendors/perconaOptions";
 import { providerOptionsSettingName, validateProviderOptions } from "./settings/providerOptions";
-import { optionNameWithoutPrefixes, stripQuotes } from "./settings/spelling";
+import { isComponentOption, optionNameWithoutPrefixes, stripQuotes } from "./settings/spelling";
 
 /** Server settings that users may not set, each with the reason why a different value would break the cluster. */
 const reservedSettings: [string, string][] = [
@@ -146,6 +146,7 @@ const maxValueBytes = 4000;
  */
 const valueTerminators = /[\0\r\n]/;
 
+const optionNameError = "must be the name of a server option as written in an option file, such as max_connections";
 const sizeError = mustBeMessage('a string in Galera\'s size notation, such as "512M" or "2G"');
 
 export const optionsSchema = z
@@ -164,9 +165,7 @@ export const optionsSchema = z
       .record(
         z
           .string()
-          .regex(/^[A-Za-z][\w-]{0,79}$/, {
-            error: "must be the name of a server option as written in an option file, such as max_connections",
-          })
+          .regex(/^[A-Za-z][\w-]{0,79}(\.[\w-]{1,79})?$/, { error: optionNameError })
           .refine((key) => !isReservedSetting(key), {
             error: ({ input }) => `cannot be set, because ${reservedSettingReason(String(input))}. Remove it`,
           }),
@@ -201,6 +200,9 @@ export const optionsSchema = z
       .default({}),
   })
   .superRefine(({ vendor, configuration }, context) => {
+    for (const key of Object.keys(configuration))
+      if (key.includes(".") && !(vendor === "percona" && isComponentOption(key)))
+        context.addIssue({ code: "custom", path: ["configuration", key], message: optionNameError });
         for (const [key, value] of Object.entries(configuration).filter(
           ([name]) => optionNameWithoutPrefixes(name) === providerOptionsSettingName,
         ))

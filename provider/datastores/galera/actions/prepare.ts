@@ -51,7 +51,7 @@ import {
   type GaleraContext,
 } from "./gates";
 import { tuningProfileOfMember } from "../settings/tuning";
-import { validateOptionsOnServer } from "../settings/validate";
+import { validateOptionsOnServer, warnOfMissingComponents } from "../settings/validate";
 import type { Action } from "../plan";
 import { reloadMariadbCertificatesSql, reloadPerconaCertificatesSql } from "../settings/providerOptions";
 import {
@@ -226,6 +226,7 @@ async function applyToRunningServer(
     guest.vendor.name === "percona" ? reloadPerconaCertificatesSql : reloadMariadbCertificatesSql,
   );
   const restartOnlySettings = await applyRuntimeSettings(guest, running, options);
+  await warnOfMissingComponents(guest, options);
   const endpoints = [`-starttls mysql -connect ${member.address}:3306`, `-connect ${member.address}:4567`];
   if (isNewCertificate || !before.includes(sha256(trustBundleOf(authority))))
     await waitUntilCertificateIsServed(guest, authority, endpoints, { folder: certificateDirectory });

@@ -66,6 +66,13 @@ const prefixes = /^(?:(loose)_|(skip|disable|enable|maximum|autoset)_)/;
 export const normalizeOptionName = (option: string): string => option.toLowerCase().replaceAll("-", "_");
 
 /**
+ * Checks whether an option belongs to a MySQL component, such as `validate_password.policy`. Galera's provider options
+ * have a dot too, but belong in `wsrep_provider_options`.
+ */
+export const isComponentOption = (option: string): boolean =>
+  /^(?!(cert|evs|gcache|gcomm|gcs|gmcast|ist|pc|protonet|repl|socket)\.)\w+\./.test(optionNameWithoutPrefixes(option));
+
+/**
  * Returns the name of the setting that an option controls, without prefixes. For example, `skip_slow_query_log` turns
  * off `slow_query_log`, whereas `skip_name_resolve` is an option in its own right.
  */
@@ -90,6 +97,8 @@ export const verbatimOptionLine = (option: string, value: string | number | bool
 export function formatSettingLine(option: string, value: string | number | boolean): string {
   const name = optionNameWithoutPrefixes(option);
   const hasPrefix = name !== normalizeOptionName(option);
+  // The server knows a component's options only once the component is installed, which a new member's is not.
+  if (isComponentOption(option) && !hasPrefix) return verbatimOptionLine(`loose_${option}`, value);
   const text = stripQuotes(String(value));
   const line = hasPrefix ? undefined : fileOptionLine(name, text);
   if (line !== undefined) return line;

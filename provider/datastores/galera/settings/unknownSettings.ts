@@ -6,15 +6,15 @@ import {
   type UnknownSetting,
   type KnownSettings,
 } from "../../../member/knownSettings";
-import { optionNameWithoutPrefixes, normalizeOptionName } from "./spelling";
+import { isComponentOption, optionNameWithoutPrefixes, normalizeOptionName } from "./spelling";
 
 /**
  * Returns the settings whose names the desired server version may not recognize. Abbreviated names and names that start
- * with `loose_` are not reported, because the server accepts both.
+ * with `loose_` are not reported, because the server accepts both. Nor are the options of components.
  */
 export const findUnrecognizedSettings = (settings: string[], desired: VendorAndVersion): UnknownSetting[] =>
   checkSettingNames(
-    settings.filter((setting) => !normalizeOptionName(setting).startsWith("loose_")),
+    settings.filter((setting) => !normalizeOptionName(setting).startsWith("loose_") && !isComponentOption(setting)),
     { plain: optionNameWithoutPrefixes, isMeantBy: matchesSetting },
     knownOptionsOf(desired.vendor),
     desired,

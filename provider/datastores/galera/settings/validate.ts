@@ -1,4 +1,6 @@
-import { mysqldDryRunScript, addInstalledPluginsToOptions } from "./settings";
+import { mysqldDryRunScript, addInstalledPluginsToOptions, parseSettings } from "./settings";
+import { isComponentOption } from "./spelling";
+import { querySqlAsRoot, quoteSqlString } from "../sql";
 import type { GaleraGuest } from "../guest";
 
 /**
@@ -24,6 +26,16 @@ export async function validateOptionsOnServer(guest: GaleraGuest, text: string):
   return errors.length > 0
     ? `${guest.vendor.title} on ${guest.name} would not start with this configuration: ${errors.join("; ")}. Fix it in \`configuration\``
     : undefined;
+}
+
+/** Logs each component option that a running server does not know. The server would ignore it without an error. */
+export async function warnOfMissingComponents(guest: GaleraGuest, options: string): Promise<void> {
+  const names = [...parseSettings(options).keys()].filter(isComponentOption);
+  if (names.length === 0) return;
+  const listed = names.map(quoteSqlString).join(", ");
+  const known = (await querySqlAsRoot(guest, `SHOW GLOBAL VARIABLES WHERE Variable_name IN (${listed})`)).split(/\s/);
+  for (const name of names.filter((each) => !known.includes(each)))
+    guest.log(`configuration: ${name} has no effect until its component is installed with INSTALL COMPONENT`);
 }
 
 const invalidBooleanWarning = /was not recognized\. Set to OFF\.$/;
