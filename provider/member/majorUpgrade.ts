@@ -67,16 +67,16 @@ const listPackages = async (guest: Guest, { families }: UpgradablePackages): Pro
 
 /**
  * Downloads the packages of the desired major version, unless it is installed. Call this before the server is stopped,
- * so that a version that is not available causes no downtime.
+ * so that a version that is not available causes no downtime. Returns the release that it has downloaded.
  */
 export async function downloadMajorVersion(
   cluster: RunContext,
   member: Member,
   packages: VersionedPackages,
-): Promise<void> {
+): Promise<string | undefined> {
   const guest = await cluster.guest(member.name);
   const version = await pendingMajorVersion(cluster, guest, packages);
-  if (version === undefined) return;
+  if (version === undefined) return undefined;
   await selectPackageSource(cluster, guest, packages, version);
   const names = await listPackages(guest, packages);
   guest.log(`downloading ${packages.server.title ?? packages.server.name} ${version}`);
@@ -92,6 +92,7 @@ dpkg --configure -a && fetch 120 ${aptGetCommand} update && fetch 600 ${installC
     throw await buildAptFailureError(guest, "upgrade", names);
   const candidate = await guest.probe(printCandidateVersionScript(packages.server.name, strictPreferencesFile));
   refuseIfWrongMajorVersion(packages.server, version, `${guest.name} is offered`, candidate);
+  return candidate.trim();
 }
 
 /** Replaces the packages of a stopped member with those of the desired major version, unless it is installed. */

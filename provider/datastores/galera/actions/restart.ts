@@ -30,6 +30,7 @@ import { tryRestoreRootLogin, restartToResetRootLogin } from "../accounts/rootAc
 import { databaseUnitState, wsrepStatusOf } from "../sql";
 import { startWithoutBootstrapScript, startSingleMemberCluster } from "./start";
 import { stopDatabase } from "./stop";
+import { refuseIncompatibleRelease } from "../upgrade/compatibility";
 import { writeUpgradeInfoScript } from "../upgrade/tables";
 import { vendors } from "../vendors/vendor";
 import { connectToMember, type GaleraGuest } from "../guest";
@@ -217,6 +218,7 @@ async function stopForNewPackages(cluster: GaleraContext, member: Member, step: 
 }
 
 export const shutDownForUpgrade: ActionHandler = async (cluster, member, step = { do: "shutdown", on: [member.name] }) => {
-  await downloadMajorVersion(cluster, member, installationFor(await connectToMember(cluster, member.name)));
+  const release = await downloadMajorVersion(cluster, member, installationFor(await connectToMember(cluster, member.name)));
+  await refuseIncompatibleRelease(cluster, member.name, release ?? "");
   await stopForNewPackages(cluster, member, step);
 };

@@ -1,4 +1,5 @@
 import { Refused } from "../../../errors";
+import { readInstalledVersion } from "../../../guest/packages";
 import { allowUnverifiedStartScript, transferFlushedShellCondition } from "../../../guest/guard";
 import { sh, enableUnitScript } from "../../../guest/shell";
 import { isUnitConfirmedStopped } from "../../../guest/unit";
@@ -70,11 +71,13 @@ async function requireRunningPeers(cluster: GaleraContext, { name }: Member): Pr
 
 /** Upgrades the tables of a stopped member before it joins the cluster. Returns the members that can be its donor. */
 async function prepareData(cluster: GaleraContext, member: Member, others: string[]): Promise<string[]> {
+  const guest = await connectToMember(cluster, member.name);
+  await refuseIncompatibleRelease(cluster, member.name, await readInstalledVersion(guest, guest.vendor.server));
   const status = await refuseIfMemberIsAhead(cluster, member, others);
   let eligibleDonors = await findEligibleDonors(cluster, member, status, others);
   const hasConsistentData = status.is === "down" && status.data.is === "whole";
   // An upgrade can take long, and the donors' caches may no longer hold the writes that the member missed.
-  if (hasConsistentData && (await upgradeTablesOffline(await connectToMember(cluster, member.name))))
+  if (hasConsistentData && (await upgradeTablesOffline(guest)))
     eligibleDonors = await findEligibleDonors(cluster, member, status, others);
   return eligibleDonors;
 }
