@@ -1,5 +1,6 @@
 import { sh } from "../../../guest/shell";
 import { optionNeedsRestart, systemVariableName } from "./dynamic";
+import { maxOpenFiles } from "../join/transfer";
 import { isReservedSetting } from "../options";
 import {
   providerOptionsSettingName,
@@ -311,18 +312,21 @@ export async function addInstalledPluginsToOptions(guest: GaleraGuest, options: 
  *
  * - Only that mysqld process sees the options, in place of this package's options file.
  * - The image's own option files still apply.
+ * - The process has the unit's limit of open files, because the server lowers `max_connections` to fit that limit.
  * - If a server is already running, the script uses a temporary data directory, because a second server would report
  * the open tables as corrupt.
  */
 export function mysqldDryRunScript(guest: GaleraGuest): string {
   const { daemon, optionsFile } = guest.vendor;
-  return `folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT; cat >"$folder/options"; chown -R mysql "$folder"
+  const asMysql = "setpriv --reuid mysql --regid mysql --init-groups";
+  return `ulimit -n ${maxOpenFiles} 2>/dev/null || ulimit -n "$(awk '/^Max open files/ { print $5 }' /proc/1/limits)" 2>/dev/null || ulimit -n hard
+folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT; cat >"$folder/options"; chown -R mysql "$folder"
 server() {
   if pgrep -x 'mariadbd|mysqld' >/dev/null; then set -- "$@" --datadir="$folder"; fi
   if [ -e ${optionsFile} ] && unshare --mount mount --bind "$folder/options" ${optionsFile} 2>/dev/null; then
-    unshare --mount sh -c 'mount --bind "$0" ${optionsFile} && exec runuser -u mysql -- ${daemon} "$@"' "$folder/options" "$@"
+    unshare --mount sh -c 'mount --bind "$0" ${optionsFile} && exec ${asMysql} ${daemon} "$@"' "$folder/options" "$@"
   else
-    runuser -u mysql -- ${daemon} --defaults-extra-file="$folder/options" "$@"
+    ${asMysql} ${daemon} --defaults-extra-file="$folder/options" "$@"
   fi
 }
 server`;
