@@ -22,7 +22,7 @@ describe("client", () => {
   });
   afterEach(() => at.end());
   const [asked, given] = [
-    "orders-2: mariadb --table --connect-timeout=5 SHOW PROCESSLIST",
+    "orders-2: mariadb --table --default-character-set=utf8mb4 --connect-timeout=5 SHOW PROCESSLIST",
     "orders-2: rm -f /run/datastores/lease",
   ];
 
@@ -44,7 +44,7 @@ describe("client", () => {
     deepEqual([code, out, acts.at(-1)], [2, "", given]);
     deepEqual(
       error,
-      "pulumi-openstack-datastores: orders-2: `mariadb --table --connect-timeout=5` failed (exit code 1): ERROR 1064 (42000) at line 1: You have an error in your SQL syntax\n",
+      "pulumi-openstack-datastores: orders-2: `mariadb --table --default-character-set=utf8mb4 --connect-timeout=5` failed (exit code 1): ERROR 1064 (42000) at line 1: You have an error in your SQL syntax\n",
     );
   });
 
@@ -59,7 +59,7 @@ describe("client", () => {
       error: "",
     });
     deepEqual(acts, [
-      "orders-2: mariadb --max-allowed-packet=1G --connect-timeout=5 CREATE TABLE a (id INT);\nSELECT 1 AS id;",
+      "orders-2: mariadb --max-allowed-packet=1G --default-character-set=utf8mb4 --connect-timeout=5 CREATE TABLE a (id INT);\nSELECT 1 AS id;",
       given,
     ]);
     deepEqual(at.fleet.leases, ["orders-2: shop/test: client orders-2"]);

@@ -41,14 +41,14 @@ export const runSqlFromCli = async (
   guest: GaleraGuest,
   statementWords: string[],
 ): Promise<string> =>
-  (await guest.run(`${guest.vendor.client} --table --connect-timeout=5`, statementWords.join(" "))).trimEnd();
+  (await guest.run(`${guest.vendor.client} --table --default-character-set=utf8mb4 --connect-timeout=5`, statementWords.join(" "))).trimEnd();
 
 /**
  * Returns the command that loads an SQL dump from standard input. It allows the largest packets that a server can
  * accept, and stops at the first statement that fails.
  */
 export const loadDumpCommand = async (_: RunContext<unknown>, guest: GaleraGuest) => ({
-  command: `${guest.vendor.client} --max-allowed-packet=1G --connect-timeout=5`,
+  command: `${guest.vendor.client} --max-allowed-packet=1G --default-character-set=utf8mb4 --connect-timeout=5`,
 });
 
 /** Runs read-only statements as root, and returns the rows with tab-separated columns. */
