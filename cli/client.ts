@@ -2,6 +2,7 @@ import { Readable, type Writable } from "node:stream";
 import { datastoreByName } from "../provider/datastores";
 import { Refused } from "../provider/errors";
 import type { Outputs } from "../provider/document/inputs";
+import { DamagedInput, decompressed } from "./compression";
 import { withMemberLease } from "./memberLease";
 import { findClusterOfMember } from "./stack";
 
@@ -34,10 +35,13 @@ export async function streamStatements(
       `no command was given after the member name ${member}`,
       `pass the command as arguments, for example \`client ${member} ${exampleCommands[datastore] ?? "COMMAND"}\``,
     );
+  const statements = await decompressed(from);
   await withMemberLease(clusters, member, log, async ({ cluster, guests }, guest) => {
     const { command, before = "" } = await stdinCommand(cluster, guest);
-    const input = withProgress(from, (size) => log(`sent ${size} to ${member}`));
-    await guests.feed(member, command, Readable.from(prepend(before, input)), to);
+    const input = Readable.from(prepend(before, withProgress(statements, (size) => log(`sent ${size} to ${member}`))));
+    await guests.feed(member, command, input, to).catch((error: unknown) => {
+      throw input.errored instanceof DamagedInput ? input.errored : error;
+    });
   });
 }
 
@@ -50,11 +54,10 @@ async function* prepend(text: string, input: AsyncGenerator<Buffer>): AsyncGener
 /** The interval between progress lines for a long input, in milliseconds. */
 const progressIntervalMs = 10_000;
 
-async function* withProgress(from: Readable, reportProgress: (size: string) => void): AsyncGenerator<Buffer> {
+async function* withProgress(from: AsyncIterable<Buffer>, reportProgress: (size: string) => void): AsyncGenerator<Buffer> {
   let bytes = 0;
   let lastReportTime = Date.now();
-  for await (const part of from) {
-    const piece = Buffer.from(part as Buffer);
+  for await (const piece of from) {
     yield piece;
     bytes += piece.length;
     if (Date.now() - lastReportTime < progressIntervalMs) continue;

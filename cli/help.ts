@@ -14,6 +14,7 @@ Examples:
   client catalog-router-1 'sh.status()'     # MongoDB
   client warehouse-1 'SELECT * FROM nodes'  # Vertica
   client orders-1 <dump.sql                 # statements from a file
+  client orders-1 <dump.sql.gz              # the same, compressed with gzip
 
 Put -- before the statement if one of its arguments begins with a dash.
 

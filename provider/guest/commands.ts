@@ -82,12 +82,12 @@ export const createStreamingCommandRunner =
           opened.stderr.on("data", (chunk: Buffer) => {
             stderr += chunk.toString();
           });
-          // Ignore write errors: a command that stops reading its input exits and reports its own error.
+          // Ignore write errors: a command that stops reading its input exits and reports its own error. After a
+          // read error the last chunk is missing, so the guest kills the command.
           if (from)
-            void pipeline(Readable.from(toLengthPrefixedChunks(from)), opened, { end: false }).then(
-              () => opened.end(),
-              () => undefined,
-            );
+            void pipeline(Readable.from(toLengthPrefixedChunks(from)), opened, { end: false })
+              .catch(() => undefined)
+              .then(() => opened.end());
           else opened.end();
           resolve(opened);
         },
