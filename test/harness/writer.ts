@@ -35,6 +35,8 @@ export class Writer {
   private running = true;
   /** The timeout of one write, in milliseconds. */
   patience = 15_000;
+  /** The number of writes that were not acknowledged. */
+  failures = 0;
   private lastFailure = "none";
   private last = Date.now();
   private phase = { began: Date.now(), rows: 0, longestGap: 0 };
@@ -99,6 +101,7 @@ export class Writer {
         this.times.push(now);
         await sleep(this.database.pause ?? pause);
       } catch (error) {
+        this.failures += 1;
         this.lastFailure = String(error);
         this.database.failed();
         await sleep(100);

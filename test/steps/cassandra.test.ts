@@ -15,8 +15,8 @@ describe("Cassandra's steps on real servers", function () {
   });
   before(shortenWaits);
 
-  it("creates a cluster", async () => {
-    match(await cluster.up(numbered(1)), /bootstrap db-1; secure db-1/);
+  it("creates a cluster, to which no client can connect before it has a password", async () => {
+    match(await cluster.createBehindClosedPort(), /bootstrap db-1; secure db-1/);
     // With a replication factor of 1, any row that a step fails to move is lost.
     const client = await Client.start({ ...cluster.access, dataCenter: "dc1" }, 1);
     await cluster.write(client, async (ids) => absent(ids, await client.ids()));

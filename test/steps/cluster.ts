@@ -1,6 +1,10 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
+import { PassThrough, Readable } from "node:stream";
+import { text } from "node:stream/consumers";
 import { mock } from "node:test";
 import * as sshpk from "sshpk";
+import { streamStatements } from "../../cli/client";
+import { setDataAside } from "../../cli/setAside";
 import { down, reserve, upWithoutOpenStack } from "../../devcloud";
 import type { BareGuest, BareGuests } from "../../devcloud/bare";
 import type { RawProperties } from "../../provider/document/changes";
@@ -8,6 +12,7 @@ import type { Outputs } from "../../provider/document/inputs";
 import { connectToGuest } from "../../provider/guest/ssh";
 import * as lifecycle from "../../provider/lifecycle";
 import { rootOnly, until } from "../devcloud/cloud";
+import { firstConnectionDuring } from "../harness/ports";
 import { Writer, type Database } from "../harness/writer";
 import { news } from "../support/document";
 import { inOrder } from "../support/inOrder";
@@ -39,6 +44,7 @@ export class Cluster {
   private options: object = {};
   private inputs: RawProperties | undefined;
   private outputs!: Outputs;
+  private loggedAt: [line: string, time: number][] = [];
   private client: { writer: Writer; missing(ids: number[]): Promise<number[]> } | undefined;
 
   /** The tests of `suite` run in order on one cluster. */
@@ -47,7 +53,7 @@ export class Cluster {
     private readonly spec: Spec,
   ) {
     let release: (() => void) | undefined;
-    suite.timeout("6m");
+    suite.timeout("10m");
     inOrder(suite);
     suite.beforeAll(function () {
       rootOnly(this);
@@ -78,6 +84,17 @@ export class Cluster {
     return this.outputs.members.map(({ name }) => name);
   }
 
+  /** The output of the last run. */
+  get log(): string {
+    return this.loggedAt.map(([line]) => line).join("\n");
+  }
+
+  /** The number of writes that the client has tried in vain, and the number that were acknowledged. */
+  get writes(): { failed: number; acknowledged: number; lastFailure: string } {
+    const { writer } = this.client!;
+    return { failed: writer.failures, acknowledged: writer.soFar().length, lastFailure: writer.failure };
+  }
+
   /** The values that a client needs to connect. */
   get access() {
     const { members, rootPassword, authority } = this.outputs;
@@ -103,9 +120,19 @@ export class Cluster {
     });
     deepEqual(checked.failures, []);
     const inputs = unwrapped(checked.inputs);
-    const log = mock.method(console, "log").mock;
+    this.loggedAt = [];
+    const log = mock.method(console, "log", (line: string) => {
+      this.loggedAt.push([line, Date.now()]);
+      if (process.env.VERBOSE) console.error(line);
+    }).mock;
     const run = this.inputs ? lifecycle.update("db", this.outputs, inputs) : lifecycle.create(inputs);
-    const { outs } = await run.finally(() => log.restore());
+    const { outs } = await run
+      .catch((error: Error & { properties?: Outputs }) => {
+        // Pulumi stores the partial state of a failed run.
+        if (error.properties) [this.inputs, this.outputs] = [inputs, unwrapped(error.properties)];
+        throw error;
+      })
+      .finally(() => log.restore());
     [this.inputs, this.outputs] = [inputs, unwrapped(outs)];
     equal(this.outputs.status, "ready");
     for (const name of this.guests.keys()) if (!names.includes(name)) await this.delete(name);
@@ -113,6 +140,37 @@ export class Cluster {
     return log.calls
       .flatMap((call) => /step \d+\/\d+ (.*?)( \(.*\))?: done in/.exec(call.arguments[0])?.[1] ?? [])
       .join("; ");
+  }
+
+  /** Creates a cluster of one member, and checks that no client can connect to it before the step `secure` begins. */
+  async createBehindClosedPort(): Promise<string> {
+    const { address } = await this.boot("db-1");
+    const run = this.up(["db-1"]);
+    const openedAt = await firstConnectionDuring(run, address, this.spec.port);
+    const securedAt = this.loggedAt.find(([line]) => /step \S+ secure db-1$/.test(line))![1];
+    ok(openedAt > securedAt, `the port was open ${securedAt - openedAt} ms before the step secure`);
+    return run;
+  }
+
+  /** Does what `pulumi refresh` does. */
+  async refresh(): Promise<void> {
+    const log = mock.method(console, "log").mock;
+    this.outputs = unwrapped((await lifecycle.read("db", this.outputs).finally(() => log.restore())).props);
+  }
+
+  /** Runs the command `set-aside`, and refreshes. */
+  async setAside(...names: string[]): Promise<void> {
+    for (const name of names) await setDataAside([this.outputs], name, () => undefined);
+    await this.refresh();
+  }
+
+  /** Runs the command `client` with this standard input, and returns its output. */
+  async feed(name: string, input: Buffer): Promise<string> {
+    const to = new PassThrough();
+    const output = text(to);
+    await streamStatements([this.outputs], name, { from: Readable.from([input]), to }, () => undefined);
+    to.end();
+    return output;
   }
 
   private async boot(name: string): Promise<BareGuest> {

@@ -1,7 +1,7 @@
 import { match } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { folder } from "../../devcloud";
+import { addGuestFiles, folder } from "../../devcloud";
 import { Client, rowsOf } from "../harness/vertica/client";
 import { serveVertica } from "../harness/vertica/fixture";
 import { absent, Cluster, numbered } from "./cluster";
@@ -16,8 +16,8 @@ describe("Vertica's steps on its stand-in", function () {
   const access = () => ({ ...cluster.access, authorities });
   let client: Client;
 
-  it("creates a cluster", async () => {
-    match(await cluster.up(numbered(1)), /bootstrap db-1; .*secure db-1/);
+  it("creates a cluster, to which no client can connect before it has a password", async () => {
+    match(await cluster.createBehindClosedPort(), /bootstrap db-1; .*secure db-1/);
     writeFileSync(authorities, cluster.access.caCertificate);
     await rowsOf(access(), "CREATE TABLE written (id int) SEGMENTED BY HASH(id) ALL NODES");
     client = new Client(access());
@@ -27,8 +27,12 @@ describe("Vertica's steps on its stand-in", function () {
     });
   });
 
-  it("adds a member", async () => {
+  it("has the vendor's locale", async () => match(await cluster.runOn("db-1", "locale -a"), /en_US\.utf8/));
+
+  it("adds a member, and only warns if Vertica's service does not start on it", async () => {
+    addGuestFiles({ "/etc/systemd/system/verticad.service.d/test.conf": "[Service]\nExecStartPre=/bin/false\n" });
     match(await cluster.up(numbered(2)), /join db-2; .*rebalance /);
+    match(cluster.log, /warning: verticad\.service did not start.*its journal ends with/);
     client.access = access();
   });
 

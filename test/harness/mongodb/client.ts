@@ -17,7 +17,8 @@ export class Client implements Database {
 
   static async start(access: Access): Promise<Client> {
     const driver = driverOf(access);
-    await driver.db("admin").command({ shardCollection: "written.sharded", key: { _id: "hashed" } });
+    if (!access.connectionString.includes("replicaSet="))
+      await driver.db("admin").command({ shardCollection: "written.sharded", key: { _id: "hashed" } });
     return new Client(driver);
   }
 

@@ -81,6 +81,9 @@ def run(plan: Plan, log: Log) -> None:
     if not (plan.data / "mysql").is_dir() and not plan.clustered:
         text = f"Failed to set datadir to '{plan.data}/' (OS errno: 2 - No such file or directory)"
         raise Wrong(f"[ERROR] [MY-013276] [Server] {text}")
+    # Percona's transfer script refuses to reuse its temporary directory.
+    if plan.clustered and (plan.data / "sst-xb-tmpdir").exists():
+        raise Wrong(f"[ERROR] [MY-000000] [WSREP-SST] {plan.data}/sst-xb-tmpdir is left from an earlier transfer.")
     data.need_old(plan.data, plan.release["version"])
     data.complete(plan.data, plan.release["version"])
     folder = own_folder()
