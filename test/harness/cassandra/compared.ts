@@ -80,7 +80,7 @@ export function placed(expected: Seen, { racks }: { racks: string[] }): void {
     view.rack = racks[(Number(name.split("-").at(-1)) - 1) % racks.length]!;
 }
 
-/** Removes the values that a simulation cannot know: host IDs and data sizes. */
+/** Removes the values that a simulation cannot know: host IDs, data sizes and the schema. */
 export const alike = (statuses: Seen): Record<string, unknown> =>
   Object.fromEntries(
     Object.entries(statuses)
@@ -88,6 +88,6 @@ export const alike = (statuses: Seen): Record<string, unknown> =>
       .map(([name, status]) => {
         const { was: _, ...shown } = status as Status & { was?: unknown };
         if (shown.is === "silent") return [name, { ...shown, why: undefined }];
-        return [name, shown.is === "up" ? { ...shown, id: name, space: undefined } : shown];
+        return [name, shown.is === "up" ? { ...shown, id: name, space: undefined, keyspaces: undefined, shortGcGrace: undefined } : shown];
       }),
   );

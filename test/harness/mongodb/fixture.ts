@@ -21,13 +21,13 @@ async function ownPackages(version: Major): Promise<{ source: string; key: strin
   return { source: source.replace("https:", "http:"), key: await answer.text() };
 }
 
-/** The cluster `catalog` of the program beside this file. */
+/** The cluster `catalog` of a program beside this file. */
 export class MongoDbFixture extends Fixture {
   protected override readonly runMinutes = 40;
   private writing: Client | undefined;
 
-  constructor(suite: Mocha.Suite, version: Major = "8.0") {
-    super(suite, { program: join(__dirname, "program"), cluster: "catalog", model: join(__dirname, "compared") });
+  constructor(suite: Mocha.Suite, version: Major = "8.0", program: "program" | "replica-set" = "program") {
+    super(suite, { program: join(__dirname, program), cluster: "catalog", model: join(__dirname, "compared") });
     suite.timeout("45m");
     suite.beforeAll(() => this.wantVersion(version));
   }

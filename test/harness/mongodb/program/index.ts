@@ -28,7 +28,8 @@ const catalog = new MongoDbCluster("catalog", {
   volume: { size: 8, keep: false },
   volumes: { config: { size: config.getNumber("configVolumeSize") ?? 2 } },
   configuration: {
-    config: { ...thrifty, ...configuration?.config },
+    // By default, moving a collection takes at least five minutes.
+    config: { ...thrifty, "setParameter.reshardingMinimumOperationDurationMillis": 3000, ...configuration?.config },
     shard: { ...thrifty, ...configuration?.shard },
     router: { ...thrifty, ...configuration?.router },
   },

@@ -296,6 +296,10 @@ const acts: Record<string, Act> = {
     stop(observed, name);
     onNewDisk(observed[name] as HostStatus);
   },
+  shutdown: (observed, name) => {
+    expectUp(observed, `a shutdown of ${name}`);
+    stop(observed, name);
+  },
   leave,
   hold: (observed, name) => {
     stop(observed, name);

@@ -151,6 +151,9 @@ export function after(observed: Seen, step: Step, on: string[] = step.on): Seen 
     case "clean":
       change({ data: { is: "none" }, hasHadData: false, left: false, chosenOver: undefined });
       break;
+    case "shutdown":
+      on.forEach((name) => stop(next, name));
+      break;
     case "rebuild":
       on.forEach((name) => stop(next, name));
       change({ installed: false, mounted: false, configured: false });

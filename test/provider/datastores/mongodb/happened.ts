@@ -41,6 +41,8 @@ const happens: Record<string, Happens> = {
     settle(observed);
   },
   old: set({ current: false }),
+  // It has fallen off the oplog.
+  stale: set({ state: "syncing", stale: true }),
   unconfigured: set({ configured: false }),
   unsecured: (observed, name) => void (memberHasDataVolume(name) && Object.assign(observed[name]!, { secured: false })),
   unheld: set({ unheld: true }),

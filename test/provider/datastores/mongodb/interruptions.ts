@@ -58,12 +58,15 @@ export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
       return [begun];
     }
     case "drain": {
-      const marked = copied(observed);
-      for (const each of step.on) Object.assign(marked[each]!, { left: true });
-      const draining = copied(marked);
       const { argument: what = "" } = step;
+      const draining = copied(observed);
       reshard(draining, "a drain", ({ shards }) => ({ shards: { ...shards, [what]: "drains" } }));
-      return [marked, draining];
+      const marked = (statuses: Seen): Seen => ({
+        ...copied(statuses),
+        ...Object.fromEntries(step.on.map((each) => [each, { ...statuses[each]!, left: true }])),
+      });
+      // Earlier releases marked the members before the drain began.
+      return [marked(observed), marked(draining), draining];
     }
     case "clean":
       return [{ ...copied(observed), [name]: { ...observed[name]!, data: false } as Seen[string] }];

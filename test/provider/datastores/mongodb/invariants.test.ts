@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { memberHasDataVolume } from "../../../../provider/datastores/mongodb/roles";
 import { proofs } from "../../../support/invariants";
 import { during } from "./interruptions";
-import { after, named, running } from "./model";
+import { after, named, running, type Size } from "./model";
 import { isWell, run } from "./run";
 import { blank, fresh, type Seen, type Status } from "./server";
 
@@ -19,17 +19,19 @@ const returned = (name: string): Status => ({
   was: { ...fresh(name), state: "removed", left: true },
 });
 
-const size = fc.record({
+const shardedSize = fc.record({
   shards: fc.integer({ min: 1, max: 3 }),
   members: fc.constantFrom(1, 3, 5),
   config: fc.constantFrom(1, 3),
   routers: fc.integer({ min: 1, max: 2 }),
 });
 
+const plainSize = fc.record({ shards: fc.constant(0), members: fc.constantFrom(1, 3, 5) });
+
 /**
  * New or running clusters whose size or settings change. A joining member may still have the data from when it left.
  */
-const changes = fc
+const changesOf = (size: fc.Arbitrary<Size>) => fc
   .record({
     from: fc.option(size, { freq: 3, nil: undefined }),
     to: size,
@@ -56,7 +58,7 @@ const changes = fc
 proofs<Status>("mongodb", {
   // Drops the steps without members, which only announce work for a later plan.
   plan: (spec, observed) => run(spec, observed).filter(({ on }) => on.length > 0),
-  changes,
+  changes: fc.oneof({ weight: 3, arbitrary: changesOf(shardedSize) }, { weight: 1, arbitrary: changesOf(plainSize) }),
   after,
   during,
   isWell: (members, observed) => {

@@ -20,12 +20,15 @@ export interface Size {
 const numbered = (group: string, count: number): string[] =>
   Array.from({ length: count }, (_, index) => `${group}-${index + 1}`);
 
-/** The members of a cluster of this size. */
-export const named = ({ shards, members, config = 3, routers = 2 }: Size): string[] => [
-  ...numbered("db-config", config),
-  ...numbered("db-router", routers),
-  ...numbered("db", shards).flatMap((shard) => numbered(shard, members)),
-];
+/** The members of a cluster of this size. Without shards, it is a plain replica set. */
+export const named = ({ shards, members, config = 3, routers = 2 }: Size): string[] =>
+  shards === 0
+    ? numbered("db-rs", members)
+    : [
+        ...numbered("db-config", config),
+        ...numbered("db-router", routers),
+        ...numbered("db", shards).flatMap((shard) => numbered(shard, members)),
+      ];
 
 /** Returns a healthy cluster. */
 export function running(names: string[]): Seen {
@@ -163,7 +166,7 @@ function rebuild(observed: Seen, name: string, { argument: what }: Step): void {
 }
 
 function hold(observed: Seen, name: string): void {
-  const later = { router: [], shard: ["router"], config: ["router", "shard"] }[roleOf(name)] as string[];
+  const later = { router: [], shard: ["router"], config: ["router", "shard"], replica: [] }[roleOf(name)] as string[];
   const first = Object.keys(observed).find((other) => later.includes(roleOf(other)) && observed[other]!.is === "up");
   if (first !== undefined) throw new Error(`${name} is stopped before ${first}`);
   stop(observed, name);
@@ -248,14 +251,24 @@ const acts: Record<string, Act> = {
   restart,
   resize: restart,
   rebuild,
+  shutdown: (observed, name) => {
+    expectOthers(observed, name, "shutdown");
+    stepDown(observed, name);
+    stop(observed, name);
+  },
+  reset: (observed, name) => {
+    if (!(observed[name] as RunningStatus).stale) throw new Error(`${name} is not stale, so it keeps its data`);
+    reconfigure(observed, memberGroupNameOf(name), { silence: name });
+    stop(observed, name);
+    clean(Object.assign(observed, { [name]: { ...observed[name]!, left: true } }), name);
+  },
   leave,
   commit: (observed, _, { argument: what = "" }) => commit(observed, what),
   hold,
 };
 
 /**
- * Moves a shard's data to the other shards. All its volumes are marked as leaving first, because a query for the
- * progress can complete the removal.
+ * Moves a shard's data to the other shards. All its volumes are marked as leaving before the removal completes.
  */
 function drain(observed: Seen, { on: all, argument: what = "" }: Step, on: string[]): void {
   for (const name of on) Object.assign(observed[name]!, { left: true });

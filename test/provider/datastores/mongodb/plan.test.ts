@@ -36,6 +36,8 @@ const steps: Record<Action, true> = {
   restart: true,
   resize: true,
   rebuild: true,
+  shutdown: true,
+  reset: true,
   resume: true,
   drain: true,
   leave: true,
@@ -46,7 +48,7 @@ const steps: Record<Action, true> = {
 
 /**
  * Expands `2x3` to two shards of three members, three config servers and two routers. `config=1` and `routers=1`
- * override the defaults.
+ * override the defaults. `0x3` is a plain replica set of three.
  */
 function members([size = "", ...others]: string[]): string[] {
   const [shards = 0, each = 0] = size.split("x").map(Number);

@@ -14,8 +14,9 @@ export function isWell(members: string[], observed: Seen): string[] {
   const sharding = { shards: Object.fromEntries(shards.map((name) => [name, "serves"])), balancer: "on" };
   const now = shardingIn(observed);
   const isWhole =
-    now?.balancer === "on" &&
-    isDeepStrictEqual(Object.entries(now.shards).sort(), Object.entries(sharding.shards).sort());
+    shards.length === 0 ||
+    (now?.balancer === "on" &&
+    isDeepStrictEqual(Object.entries(now.shards).sort(), Object.entries(sharding.shards).sort()));
   return [
     ...(isWhole ? [] : [`the cluster has ${JSON.stringify(now)}`]),
     ...members.flatMap((name) => wrongWith(name, members, observed)),

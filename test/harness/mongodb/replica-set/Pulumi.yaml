@@ -1,0 +1,3 @@
+name: mongodb
+description: A MongoDB cluster that tests change
+runtime: nodejs
