@@ -1,5 +1,5 @@
 import { deepEqual, equal, rejects } from "node:assert/strict";
-import { MongoDbCluster, type MongoDbClusterArgs } from "../../components";
+import { MongoDbCluster, MongoDbReplicaSet, type MongoDbClusterArgs } from "../../components";
 import { least, program } from "./program";
 
 const { vendor: _vendor, members: _members, ...all } = least;
@@ -60,4 +60,21 @@ describe("MongoDbCluster", () => {
     ],
   ];
   for (const [args, words] of refusals) it(`refuses ${JSON.stringify(args)}`, () => rejects(mongodb(args), words));
+});
+
+describe("MongoDbReplicaSet", () => {
+  const replicaSet = (args: object = {}) => program(() => new MongoDbReplicaSet("db", { ...all, ...args }));
+
+  it("has three members with volumes in one server group, and lets clients reach them", async () => {
+    const { registered } = await replicaSet({ allowedCidrs: ["192.0.2.0/24"] });
+    const of = (type: string) => registered.filter((each) => each.type.endsWith(`:${type}`)).map(({ inputs }) => inputs);
+    for (const type of ["Instance", "Volume"]) deepEqual(of(type).map(({ name }) => name), ["db-rs-1", "db-rs-2", "db-rs-3"]);
+    equal(of("ServerGroup").length, 1);
+    deepEqual(of("SecGroupRule").flatMap(({ portRangeMin }) => portRangeMin ?? []), [27017, 22]);
+  });
+
+  it("refuses an even number of members, and more than seven", async () => {
+    await rejects(replicaSet({ members: 4 }), /members must be 3, 5 or 7; it is 4/);
+    await rejects(replicaSet({ members: 9 }), /members must be a whole number, 1 to 7/);
+  });
 });

@@ -22,6 +22,7 @@ const ownArguments: Record<string, object> = {
   CassandraCluster: { members: 3 },
   GaleraCluster: { members: 3, vendor: "mariadb" },
   MongoDbCluster: { shards: 1 },
+  MongoDbReplicaSet: { members: 3 },
   RedisCluster: { shards: 3, vendor: "redis" },
   VerticaCluster: { members: 3, version: "24.4.0-0", packages: { deb: "https://packages.example.org/vertica.deb" } },
 };

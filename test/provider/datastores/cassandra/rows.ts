@@ -95,7 +95,7 @@ function moveRow(rows: Rows, { do: act, argument: what }: Step, row: number, { n
   const allHave = givers.length > 0 && givers.every(has);
   switch (act === "join" && what === "lost" ? "replace" : act) {
     case "repair":
-      if (givers.includes(name) && givers.some(has)) give(givers);
+      if (old.includes(what!) && givers.some(has)) give(givers);
       break;
     // The accounts get different or fewer replicas, which are then repaired.
     case "secure":
