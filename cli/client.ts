@@ -15,7 +15,11 @@ export const runStatement = (clusters: Outputs[], member: string, args: string[]
   );
 
 /** Example commands for the datastores whose clients cannot read statements from standard input. */
-const exampleCommands: Record<string, string> = { redis: "CLUSTER NODES", mongodb: "'db.hello()'", "mongodb-replica-set": "'db.hello()'" };
+const exampleCommands: Record<string, string> = {
+  redis: "CLUSTER NODES",
+  mongodb: "'db.hello()'",
+  "mongodb-replica-set": "'db.hello()'",
+};
 
 /**
  * Streams SQL or other statements of any length, such as a dump, into a member's database. The statements are read from
@@ -38,7 +42,12 @@ export async function streamStatements(
   const statements = await decompressed(from);
   await withMemberLease(clusters, member, log, async ({ cluster, guests }, guest) => {
     const { command, before = "" } = await stdinCommand(cluster, guest);
-    const input = Readable.from(prepend(before, withProgress(statements, (size) => log(`sent ${size} to ${member}`))));
+    const input = Readable.from(
+      prepend(
+        before,
+        withProgress(statements, (size) => log(`sent ${size} to ${member}`)),
+      ),
+    );
     await guests.feed(member, command, input, to).catch((error: unknown) => {
       throw input.errored instanceof DamagedInput ? input.errored : error;
     });
@@ -54,7 +63,10 @@ async function* prepend(text: string, input: AsyncGenerator<Buffer>): AsyncGener
 /** The interval between progress lines for a long input, in milliseconds. */
 const progressIntervalMs = 10_000;
 
-async function* withProgress(from: AsyncIterable<Buffer>, reportProgress: (size: string) => void): AsyncGenerator<Buffer> {
+async function* withProgress(
+  from: AsyncIterable<Buffer>,
+  reportProgress: (size: string) => void,
+): AsyncGenerator<Buffer> {
   let bytes = 0;
   let lastReportTime = Date.now();
   for await (const piece of from) {

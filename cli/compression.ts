@@ -4,7 +4,12 @@ import { errorMessage, Refused } from "../provider/errors";
 
 const gzipSignature = "1f8b";
 /** The first bytes of the other usual formats, each with the command that unpacks it. */
-const otherSignatures = { "28b52ffd": "zstd -dc", fd377a585a00: "xz -dc", "425a68": "bzip2 -dc", "504b0304": "unzip -p" };
+const otherSignatures = {
+  "28b52ffd": "zstd -dc",
+  fd377a585a00: "xz -dc",
+  "425a68": "bzip2 -dc",
+  "504b0304": "unzip -p",
+};
 const signatureBytes = 6;
 
 /** The error for a compressed input that is truncated or corrupt. */
@@ -39,6 +44,9 @@ async function* gunzip(compressed: AsyncIterable<Buffer>): AsyncGenerator<Buffer
     // The last stream receives the error of any stream in the pipeline.
     yield* pipeline(Readable.from(compressed), createGunzip(), () => undefined);
   } catch (error) {
-    throw new DamagedInput(`cannot unpack the gzip input: ${errorMessage(error)}. Statements before the damage may have run`, { cause: error });
+    throw new DamagedInput(
+      `cannot unpack the gzip input: ${errorMessage(error)}. Statements before the damage may have run`,
+      { cause: error },
+    );
   }
 }

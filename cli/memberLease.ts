@@ -28,4 +28,3 @@ export async function withMemberLease<Result>(
     await connection.guests.close();
   }
 }
-

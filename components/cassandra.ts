@@ -186,7 +186,16 @@ const racksOf = ({ availabilityZones = ["rack1"] }: ClusterArgs): pulumi.Input<s
 
 const validation: ClusterValidation<CassandraClusterArgs> = {
   ...numberedMemberValidation,
-  ownArguments: ["version", "dataCenter", "numTokens", "heap", "gcGraceExemptions", "configuration", "password", "packages"],
+  ownArguments: [
+    "version",
+    "dataCenter",
+    "numTokens",
+    "heap",
+    "gcGraceExemptions",
+    "configuration",
+    "password",
+    "packages",
+  ],
   combinationErrors: (args, cluster) => [...memberCountErrors(args), ...rackErrors(args, cluster)],
 };
 

@@ -248,7 +248,12 @@ export class MongoDbCluster extends pulumi.ComponentResource {
       port,
       typeSpecific: {
         datastore: "mongodb",
-        options: { vendor, version, configuration, shrinkMayBlockWrites: args.allowUnsafe?.includes(Unsafe.ShrinkBlocksWrites) || undefined },
+        options: {
+          vendor,
+          version,
+          configuration,
+          shrinkMayBlockWrites: args.allowUnsafe?.includes(Unsafe.ShrinkBlocksWrites) || undefined,
+        },
         rootPassword: securedArgs.password,
         recovery: recovery && { from: recovery.from, evidence: recovery.evidence },
       },
@@ -333,7 +338,11 @@ const validation: ClusterValidation<MongoDbClusterArgs> = {
 };
 
 /** Returns an error for an unsafe replica set size, unless `allowUnsafe` accepts that risk. */
-export function replicaSetSizeErrors(argument: string, count: number | undefined, { allowUnsafe = [] }: ClusterArgs): string[] {
+export function replicaSetSizeErrors(
+  argument: string,
+  count: number | undefined,
+  { allowUnsafe = [] }: ClusterArgs,
+): string[] {
   if (count === undefined || (count >= 3 && count % 2 === 1)) return [];
   const [risk, consequence] =
     count < 3

@@ -56,7 +56,10 @@ function deferredMembers(
   const hasOtherVersion = (status: MemberStatus) =>
     "installed" in status && version !== undefined && (status.version ?? version) !== version;
   const statuses = Object.fromEntries(
-    Object.entries(observed).map(([name, status]) => [name, hasOtherVersion(status) ? { ...status, current: false } : status]),
+    Object.entries(observed).map(([name, status]) => [
+      name,
+      hasOtherVersion(status) ? { ...status, current: false } : status,
+    ]),
   );
   return (resuming ? membersWaitingForCanaryOnResume : membersWaitingForCanary)(members, statuses, pending);
 }

@@ -130,10 +130,7 @@ export const aptPreferencesFile = "/etc/apt/preferences.d/99-datastore";
  * the installation would fail.
  */
 export const pinPackageVersion = (guest: Guest, names: string[], version: string): Promise<boolean> =>
-  guest.write(
-    aptPreferencesFile,
-    `Package: ${names.join(" ")}\nPin: version ${version}\nPin-Priority: 990\n`,
-  );
+  guest.write(aptPreferencesFile, `Package: ${names.join(" ")}\nPin: version ${version}\nPin-Priority: 990\n`);
 
 /** Returns the package name from `NAME` or `NAME=VERSION`. */
 const packageName = (packageSpec: string): string => packageSpec.split("=")[0]!;

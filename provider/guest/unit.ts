@@ -17,7 +17,8 @@ export const isUnitConfirmedStopped = (state: string): boolean => ["inactive", "
 /** Returns the last lines that a unit's processes and systemd logged about it, for an error message. */
 export async function readLastJournalLines(guest: Guest, unit: string): Promise<string> {
   // Repeated attempts to start a unit log these lines after the cause.
-  const noise = "^(Starting|Stopped|Started|Failed to start) |Scheduled restart job|Start request repeated|Failed with result|Consumed .* CPU time";
+  const noise =
+    "^(Starting|Stopped|Started|Failed to start) |Scheduled restart job|Start request repeated|Failed with result|Consumed .* CPU time";
   const log = await guest.probe(
     sh`journalctl -q -o cat -n 60 -u ${unit} | grep -vE ${noise} | tail -n 6 | cut -c -300 || true`,
   );

@@ -74,7 +74,13 @@ export const withStagedSettings =
     try {
       await handler(cluster, member, ...rest);
     } catch (error) {
-      if (!(await guest().then((each) => hasFailedToStart(each, unit), () => false))) throw error;
+      if (
+        !(await guest().then(
+          (each) => hasFailedToStart(each, unit),
+          () => false,
+        ))
+      )
+        throw error;
       await restorePreviousFiles(await guest(), unit, installed);
       const outcome = await start(cluster, member).then(
         () => "is running with them again",
@@ -109,7 +115,9 @@ async function hasFailedToStart(guest: Guest, unit: string): Promise<boolean> {
   const { ActiveState, SubState, NRestarts } = parseKeyValues(
     await guest.probe(sh`systemctl show -p ActiveState -p SubState -p NRestarts ${unit}`),
   );
-  return ActiveState === "failed" || SubState === "auto-restart" || (ActiveState === "activating" && Number(NRestarts) > 0);
+  return (
+    ActiveState === "failed" || SubState === "auto-restart" || (ActiveState === "activating" && Number(NRestarts) > 0)
+  );
 }
 
 const restorePreviousFiles = (guest: Guest, unit: string, files: string[]): Promise<string> =>

@@ -67,10 +67,18 @@ describe("MongoDbReplicaSet", () => {
 
   it("has three members with volumes in one server group, and lets clients reach them", async () => {
     const { registered } = await replicaSet({ allowedCidrs: ["192.0.2.0/24"] });
-    const of = (type: string) => registered.filter((each) => each.type.endsWith(`:${type}`)).map(({ inputs }) => inputs);
-    for (const type of ["Instance", "Volume"]) deepEqual(of(type).map(({ name }) => name), ["db-rs-1", "db-rs-2", "db-rs-3"]);
+    const of = (type: string) =>
+      registered.filter((each) => each.type.endsWith(`:${type}`)).map(({ inputs }) => inputs);
+    for (const type of ["Instance", "Volume"])
+      deepEqual(
+        of(type).map(({ name }) => name),
+        ["db-rs-1", "db-rs-2", "db-rs-3"],
+      );
     equal(of("ServerGroup").length, 1);
-    deepEqual(of("SecGroupRule").flatMap(({ portRangeMin }) => portRangeMin ?? []), [27017, 22]);
+    deepEqual(
+      of("SecGroupRule").flatMap(({ portRangeMin }) => portRangeMin ?? []),
+      [27017, 22],
+    );
   });
 
   it("refuses an even number of members, and more than seven", async () => {

@@ -33,12 +33,14 @@ describe("public types", function () {
     for (const { name, inputs } of Object.values(read.components))
       for (const [key, input] of Object.entries(inputs)) ok(input.description, `${name}.${key} has no description`);
     // Pulumi's analyzer drops JSDoc tags, so read them from the source.
-    const interfaces = ["arguments", "cassandra", "galera", "mongodb", "mongodbReplicaSet", "redis", "vertica"].flatMap((file) => {
-      const source = readFileSync(join(root, "components", `${file}.ts`), "utf8");
-      return ts
-        .createSourceFile(file, source, ts.ScriptTarget.Latest, true)
-        .statements.filter(ts.isInterfaceDeclaration);
-    });
+    const interfaces = ["arguments", "cassandra", "galera", "mongodb", "mongodbReplicaSet", "redis", "vertica"].flatMap(
+      (file) => {
+        const source = readFileSync(join(root, "components", `${file}.ts`), "utf8");
+        return ts
+          .createSourceFile(file, source, ts.ScriptTarget.Latest, true)
+          .statements.filter(ts.isInterfaceDeclaration);
+      },
+    );
     for (const { name, members } of interfaces)
       for (const member of members.filter(({ questionToken }) => questionToken))
         ok(

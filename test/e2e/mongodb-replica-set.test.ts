@@ -9,7 +9,12 @@ describe("a MongoDB replica set, end to end", function () {
 
   endToEnd(fixture, {
     members: named(1, 2, 3),
-    grow: { config: { members: 5 }, preview: /join catalog-rs-4; join catalog-rs-5/, adds: named(4, 5), killAfter: "join" },
+    grow: {
+      config: { members: 5 },
+      preview: /join catalog-rs-4; join catalog-rs-5/,
+      adds: named(4, 5),
+      killAfter: "join",
+    },
     shrink: { config: { members: 3 }, preview: /leave catalog-rs-4; leave catalog-rs-5/ },
     lost: "catalog-rs-1",
     setting: {

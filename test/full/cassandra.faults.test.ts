@@ -23,7 +23,8 @@ describe("faults of a Cassandra cluster, on real guests", function () {
   const replicate = (keyspace: string, copies: number) =>
     cql(`ALTER KEYSPACE ${keyspace} WITH replication = {'class': 'NetworkTopologyStrategy', 'dc1': ${copies}}`);
   const copiesOf = async (keyspace: string) =>
-    (await cql(`SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = '${keyspace}'`))[0]!.replication.dc1;
+    (await cql(`SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = '${keyspace}'`))[0]!.replication
+      .dc1;
 
   it("is created with default_keyspace_rf 3", async () => {
     await cluster.up(three);
@@ -66,10 +67,16 @@ describe("faults of a Cassandra cluster, on real guests", function () {
 
   it("restores the settings of a member that does not start, and has written them to no other", async () => {
     const options = { configuration: { ...configuration, concurrent_reads: 1 }, gcGraceExemptions: [] };
-    await rejects(cluster.up(four, options), /concurrent_reads must be at least 2.*previous settings were restored, and db-1 is running/s);
+    await rejects(
+      cluster.up(four, options),
+      /concurrent_reads must be at least 2.*previous settings were restored, and db-1 is running/s,
+    );
     match(cluster.log, /warning: a member that is down for more than 180 s does not start/);
-    for (const name of four) equal(await cluster.runOn(name, "grep -c concurrent_reads /etc/datastores/cassandra/cassandra.yaml || true"), "0");
+    for (const name of four)
+      equal(
+        await cluster.runOn(name, "grep -c concurrent_reads /etc/datastores/cassandra/cassandra.yaml || true"),
+        "0",
+      );
     doesNotMatch(await cluster.up(four, { configuration }), /restart/);
   });
 });
-

@@ -22,8 +22,15 @@ describe("faults of a Cassandra 4.1 cluster, on real guests", function () {
   async function upWithBrokenStream(members: string[], name: string, message: RegExp) {
     const run = cluster.up(members);
     run.catch(() => undefined);
-    await until("a stream", async () => /Sending \d+ files/.test(await cluster.runOn(name, "nodetool netstats || true")), 400);
-    await cluster.runOn(name, "nodetool setstreamthroughput 0; nodetool setstreamthroughput --entire-sstable-throughput 0");
+    await until(
+      "a stream",
+      async () => /Sending \d+ files/.test(await cluster.runOn(name, "nodetool netstats || true")),
+      400,
+    );
+    await cluster.runOn(
+      name,
+      "nodetool setstreamthroughput 0; nodetool setstreamthroughput --entire-sstable-throughput 0",
+    );
     await breakStreams(name);
     await rejects(run, message);
   }
@@ -38,7 +45,9 @@ describe("faults of a Cassandra 4.1 cluster, on real guests", function () {
     const driver = driverOf(access, "admin", access.password);
     await driver.execute("CREATE TABLE written.bulk (id int PRIMARY KEY, filler blob)");
     for (let id = 0; id < 120; id++)
-      await driver.execute("INSERT INTO written.bulk (id, filler) VALUES (?, ?)", [id, randomBytes(500_000)], { prepare: true });
+      await driver.execute("INSERT INTO written.bulk (id, filler) VALUES (?, ?)", [id, randomBytes(500_000)], {
+        prepare: true,
+      });
     await driver.shutdown();
   });
 
@@ -55,16 +64,26 @@ describe("faults of a Cassandra 4.1 cluster, on real guests", function () {
   });
 
   it("refuses to start on Java 17", async () => {
-    const java = '#!/bin/sh\necho \'openjdk version "17.0.9" 2023-10-17\' >&2\n';
-    await cluster.runOn("db-1", "systemctl stop cassandra; real=$(readlink -f /usr/bin/java); mv $real $real.kept; install /dev/stdin $real", java);
+    const java = "#!/bin/sh\necho 'openjdk version \"17.0.9\" 2023-10-17' >&2\n";
+    await cluster.runOn(
+      "db-1",
+      "systemctl stop cassandra; real=$(readlink -f /usr/bin/java); mv $real $real.kept; install /dev/stdin $real",
+      java,
+    );
     await cluster.refresh();
-    await rejects(cluster.up(one, { restartTrigger: "1" }), /cannot run Cassandra 4\.1 without Java 8 or 11.*db-1 has Java 17/);
+    await rejects(
+      cluster.up(one, { restartTrigger: "1" }),
+      /cannot run Cassandra 4\.1 without Java 8 or 11.*db-1 has Java 17/,
+    );
     await cluster.runOn("db-1", "real=$(readlink -f /usr/bin/java); mv $real.kept $real");
     await cluster.up(one);
   });
 
   it("upgrades to 5.0 on the same image", async () => {
-    match(await cluster.up(one, await packagesOf("5.0")), /shutdown db-1; install db-1; configure db-1; start db-1; upgrade db-1/);
+    match(
+      await cluster.up(one, await packagesOf("5.0")),
+      /shutdown db-1; install db-1; configure db-1; start db-1; upgrade db-1/,
+    );
     match(await cluster.runOn("db-1", "nodetool version"), /5\.0\./);
   });
 });

@@ -30,16 +30,23 @@ describe("faults of a MariaDB cluster, on real guests", function () {
   });
 
   it("loads a gzipped script with an emoji, and reports a truncated one", async () => {
-    const script = "CREATE TABLE written.notes (id INT PRIMARY KEY, note TEXT) CHARSET utf8mb4; INSERT INTO written.notes VALUES (1, '🙂');";
+    const script =
+      "CREATE TABLE written.notes (id INT PRIMARY KEY, note TEXT) CHARSET utf8mb4; INSERT INTO written.notes VALUES (1, '🙂');";
     await cluster.feed("db-2", gzipSync(script));
     equal(await sql("SET SESSION wsrep_sync_wait=1; SELECT HEX(note) FROM written.notes"), "F09F9982");
-    await rejects(cluster.feed("db-2", gzipSync("SELECT 1;\n".repeat(9999)).subarray(0, -20)), /cannot unpack the gzip input/);
+    await rejects(
+      cluster.feed("db-2", gzipSync("SELECT 1;\n".repeat(9999)).subarray(0, -20)),
+      /cannot unpack the gzip input/,
+    );
   });
 
   it("restores the settings of a member that does not start, and has written them to no other", async () => {
     // The server reads this setting only when it opens its data, so the check accepts it.
     const configuration = { innodb_temp_data_file_path: "nonsense" };
-    await rejects(cluster.up(members, { configuration }), /failed to start.*previous settings were restored, and db-\d is running with them again/s);
+    await rejects(
+      cluster.up(members, { configuration }),
+      /failed to start.*previous settings were restored, and db-\d is running with them again/s,
+    );
     deepEqual(await onAll("grep -c nonsense /etc/mysql/mariadb.conf.d/99-datastore.cnf || true"), ["0", "0", "0"]);
     equal(await sql("SHOW GLOBAL STATUS LIKE 'wsrep_cluster_size'"), "wsrep_cluster_size\t3");
     doesNotMatch(await cluster.up(members, { configuration: {} }), /restart/);

@@ -26,8 +26,14 @@ describe("faults of a MongoDB replica set, on real guests", function () {
     const stoppedAt = Date.now() / 1000;
     await until("the oplog to wrap", () =>
       cluster.asClient(async (driver) => {
-        await driver.db("bulk").collection("rows").insertMany(Array.from({ length: 10 }, () => ({ filler: "x".repeat(1_000_000) })));
-        const first = await driver.db("local").collection("oplog.rs").findOne({}, { readConcern: { level: "local" } });
+        await driver
+          .db("bulk")
+          .collection("rows")
+          .insertMany(Array.from({ length: 10 }, () => ({ filler: "x".repeat(1_000_000) })));
+        const first = await driver
+          .db("local")
+          .collection("oplog.rs")
+          .findOne({}, { readConcern: { level: "local" } });
         return first!.ts.t > stoppedAt + 3;
       }),
     );
@@ -37,8 +43,14 @@ describe("faults of a MongoDB replica set, on real guests", function () {
   });
 
   it("resizes the oplog without a restart", async () => {
-    await rejects(cluster.up(members, { configuration: { ...small, "replication.oplogSizeMB": 50 } }), /less than 990 MiB/);
-    doesNotMatch(await cluster.up(members, { configuration: { ...small, "replication.oplogSizeMB": 1000 } }), /restart/);
+    await rejects(
+      cluster.up(members, { configuration: { ...small, "replication.oplogSizeMB": 50 } }),
+      /less than 990 MiB/,
+    );
+    doesNotMatch(
+      await cluster.up(members, { configuration: { ...small, "replication.oplogSizeMB": 1000 } }),
+      /restart/,
+    );
     const stats = await cluster.asClient((driver) => driver.db("local").command({ collStats: "oplog.rs" }));
     equal(Number(stats.maxSize), 1000 * 2 ** 20);
     equal(await cluster.up(members), "");
@@ -48,8 +60,14 @@ describe("faults of a MongoDB replica set, on real guests", function () {
     const working = { ...small, "replication.oplogSizeMB": 1000 };
     // Only the storage engine reads this setting, so the trial start accepts it.
     const configuration = { ...working, "storage.wiredTiger.engineConfig.configString": "nonsense=1" };
-    await rejects(cluster.up(members, { configuration }), /has exited: .*previous settings were restored, and db-rs-\d is running with them again/s);
-    deepEqual(await onAll(`grep -c nonsense ${configFile} || true; systemctl is-active mongod`), members.map(() => "0\nactive"));
+    await rejects(
+      cluster.up(members, { configuration }),
+      /has exited: .*previous settings were restored, and db-rs-\d is running with them again/s,
+    );
+    deepEqual(
+      await onAll(`grep -c nonsense ${configFile} || true; systemctl is-active mongod`),
+      members.map(() => "0\nactive"),
+    );
     doesNotMatch(await cluster.up(members, { configuration: working }), /restart/);
   });
 
@@ -67,7 +85,10 @@ describe("faults of a MongoDB replica set, on real guests", function () {
   });
 
   it("upgrades to 8.0 on the same image", async () => {
-    match(await cluster.up(members, await optionsForVersion("8.0")), /(shutdown db-rs-\d; install .*){3}commit db-rs-1/);
+    match(
+      await cluster.up(members, await optionsForVersion("8.0")),
+      /(shutdown db-rs-\d; install .*){3}commit db-rs-1/,
+    );
     const { featureCompatibilityVersion } = await cluster.admin({ getParameter: 1, featureCompatibilityVersion: 1 });
     deepEqual(featureCompatibilityVersion, { version: "8.0" });
   });

@@ -34,18 +34,27 @@ describe("faults of Galera on Percona's stand-in", function () {
   it("joins a member again whose state transfer was interrupted", async () => {
     await cluster.runOn("db-3", "systemctl stop mysql");
     await cluster.setAside("db-3");
-    await cluster.runOn("db-3", "cd /var/lib/datastore; mkdir -p mysql/sst-xb-tmpdir; touch mysql/sst_in_progress mysql/sst-xb-tmpdir/ibdata1; chown -R mysql: mysql");
+    await cluster.runOn(
+      "db-3",
+      "cd /var/lib/datastore; mkdir -p mysql/sst-xb-tmpdir; touch mysql/sst_in_progress mysql/sst-xb-tmpdir/ibdata1; chown -R mysql: mysql",
+    );
     await cluster.refresh();
     match(await cluster.up(members), /join db-3/);
   });
 
   it("stops no member for a version that its source does not offer", async () => {
-    await rejects(cluster.up(members, { version: "8.4" }), /is offered Percona XtraDB Cluster 1:8\.0\..*but 8\.4 is required/);
+    await rejects(
+      cluster.up(members, { version: "8.4" }),
+      /is offered Percona XtraDB Cluster 1:8\.0\..*but 8\.4 is required/,
+    );
     equal(await sql("SHOW GLOBAL STATUS LIKE 'wsrep_cluster_size'"), "wsrep_cluster_size\t3");
   });
 
   it("upgrades to 8.4 on the same image", async () => {
-    match(await cluster.up(members, { packages: await servePercona("8.4") }), /(shutdown db-\d; install db-\d; configure db-\d; join db-\d; ){3}/);
+    match(
+      await cluster.up(members, { packages: await servePercona("8.4") }),
+      /(shutdown db-\d; install db-\d; configure db-\d; join db-\d; ){3}/,
+    );
     match(await sql("SELECT @@version"), /^8\.4\./);
   });
 });

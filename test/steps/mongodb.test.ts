@@ -7,7 +7,10 @@ describe("MongoDB's steps on real servers", function () {
   const shards = () => cluster.asClient((driver) => driver.db("config").collection("shards").find().toArray());
   const setBalancing = (noBalance: boolean) =>
     cluster.asClient((driver) =>
-      driver.db("config").collection<{ _id: string }>("collections").updateOne({ _id: "written.sharded" }, { $set: { noBalance } }),
+      driver
+        .db("config")
+        .collection<{ _id: string }>("collections")
+        .updateOne({ _id: "written.sharded" }, { $set: { noBalance } }),
     );
 
   it("creates a cluster", async () => {
@@ -27,7 +30,9 @@ describe("MongoDB's steps on real servers", function () {
 
   it("removes the first shard, which has all chunks and 30 MB of unsharded data, and fails no write", async () => {
     const filler = Array.from({ length: 3000 }, (_, index) => ({ _id: -1 - index, filler: "x".repeat(10_000) }));
-    await cluster.asClient((driver) => driver.db("written").collection<{ _id: number }>("unsharded").insertMany(filler));
+    await cluster.asClient((driver) =>
+      driver.db("written").collection<{ _id: number }>("unsharded").insertMany(filler),
+    );
     const before = cluster.writes;
     match(await cluster.up(shrunk), /drain db-1-1/);
     const { failed, acknowledged, lastFailure } = cluster.writes;

@@ -145,7 +145,11 @@ const lockoutMessage = `it rejects the logins of both \`datastores\` (this packa
  * Returns the statements that give each replicated system keyspace at least `copies` replicas, in different racks. A
  * keyspace loses replicas only if the cluster shrinks below their number, and never if an operator has raised it.
  */
-export function systemReplicationStatements({ spec }: Pick<CassandraContext, "spec">, info: ClusterInfo, copies: number): string[] {
+export function systemReplicationStatements(
+  { spec }: Pick<CassandraContext, "spec">,
+  info: ClusterInfo,
+  copies: number,
+): string[] {
   const mayKeep = Math.min(spec.members.length, Object.keys(info.ring).length);
   return replicatedSystemKeyspaces.flatMap((keyspace) => {
     const current = info.copies[keyspace] ?? 0;

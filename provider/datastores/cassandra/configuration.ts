@@ -121,7 +121,9 @@ export function renderCassandraYaml(
     // This matches Apache's default file. Without it, a member whose disk fails keeps running and returns stale rows.
     disk_failure_policy: "stop",
     // Refuse to start after being down for longer than `gc_grace_seconds`, because deleted rows would reappear.
-    startup_checks: { check_data_resurrection: { enabled: true, heartbeat_file: heartbeatFile, ...exclusionsOf(options) } },
+    startup_checks: {
+      check_data_resurrection: { enabled: true, heartbeat_file: heartbeatFile, ...exclusionsOf(options) },
+    },
     ...options.configuration,
   };
   const lines = Object.entries(settings).map(([key, value]) => `${key}: ${JSON.stringify(value)}\n`);

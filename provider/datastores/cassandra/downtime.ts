@@ -33,5 +33,7 @@ export function withDowntimeWarning<Action extends string>(
   if (!first || tables.length === 0) return steps;
   const [table, seconds] = tables[0]!;
   const warning = `warning: a member that is down for more than ${seconds} s does not start, because of gc_grace_seconds of ${table}; see gcGraceExemptions`;
-  return steps.map((step) => (step === first ? { ...step, note: [step.note, warning].filter(Boolean).join("; ") } : step));
+  return steps.map((step) =>
+    step === first ? { ...step, note: [step.note, warning].filter(Boolean).join("; ") } : step,
+  );
 }

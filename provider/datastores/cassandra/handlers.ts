@@ -14,13 +14,7 @@ import { configureMember, installCassandra, type ActionHandler } from "./prepare
 import { forgetRepairedRanges, repairRangesOfLostMember } from "./repair";
 import { rebuildMemberServer, shutDownForUpgrade, resizeMemberServer, restartMember, stagedRestart } from "./restart";
 import { bootstrapRing, markMemberAsJoined, startMember } from "./start";
-import {
-  runFullRepair,
-  runCleanup,
-  removeDeadNode,
-  cleanUpAfterJoins,
-  upgradeSstables,
-} from "./nodetoolJobs";
+import { runFullRepair, runCleanup, removeDeadNode, cleanUpAfterJoins, upgradeSstables } from "./nodetoolJobs";
 
 /** Waits until all members form a healthy ring. Then records on this member's volume that it has joined the ring. */
 const verify: ActionHandler = async (cluster, member) => {

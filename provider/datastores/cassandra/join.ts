@@ -53,7 +53,9 @@ export const joinRing: ActionHandler = async (cluster, member, step) => {
   const idle = isUnitConfirmedStopped(await readUnitState(guest, systemdUnitName));
   const peer = await cluster.guest(others[0]!);
   // Several members of one rack may be lost. Each stays down until its own turn.
-  const awaitingRestore = isLost ? allMemberNames(cluster).filter((name) => ![...others, member.name].includes(name)) : [];
+  const awaitingRestore = isLost
+    ? allMemberNames(cluster).filter((name) => ![...others, member.name].includes(name))
+    : [];
   await waitForHealthyRing(cluster, others, peer, { except: [member.name, ...awaitingRestore], idle });
   await refuseIfVersionDiffersFromCluster(cluster, member, serverPackage);
   if (!isLost) for (const name of others) await (await cluster.guest(name)).run(sh`touch ${cleanupNeededFlagFile}`);

@@ -105,7 +105,9 @@ const parseClusterDescription = (description: string): Omit<ClusterInfo, "ring">
       Math.max(0, ...[...text.matchAll(/=(\d+)/g)].map(([, count]) => Number(count))),
     ]),
   ),
-  rackUnaware: [...description.matchAll(/^\s+(\S+) -> Replication class: SimpleStrategy /gm)].map(([, name = ""]) => name),
+  rackUnaware: [...description.matchAll(/^\s+(\S+) -> Replication class: SimpleStrategy /gm)].map(
+    ([, name = ""]) => name,
+  ),
 });
 
 /** Summarises the replication of the keyspaces for a member's status. */

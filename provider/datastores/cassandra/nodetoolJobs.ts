@@ -26,8 +26,11 @@ function waitForJob(guest: Guest, task: string, workers = [guest]): Promise<void
       ),
     ),
   });
-  return waitUntil(`${guest.name} to ${task}`, { seconds: stallTimeoutSeconds, every: 2000, log: guest.log, progress }, async () =>
-    ["active", "activating"].includes(await readUnitState(guest, jobUnit)) ? "the job is still running" : true,
+  return waitUntil(
+    `${guest.name} to ${task}`,
+    { seconds: stallTimeoutSeconds, every: 2000, log: guest.log, progress },
+    async () =>
+      ["active", "activating"].includes(await readUnitState(guest, jobUnit)) ? "the job is still running" : true,
   );
 }
 

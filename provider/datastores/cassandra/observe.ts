@@ -240,7 +240,11 @@ async function observeSoftware(guest: Guest, cluster: CassandraContext, member: 
         `echo "options=$(base64 -w 0 ${newestVersionShellWord(cassandraYamlPath)} 2>/dev/null)"`,
         `echo "rack=$(base64 -w 0 ${rackPropertiesFile} 2>/dev/null)"`,
         `echo "running=$(head -n 1 ${runningConfigSnapshotPath} 2>/dev/null)"`,
-        printCertificateStatusScript(configDirectory, newestVersionShellWord(cassandraYamlPath), "Certificates of the authority"),
+        printCertificateStatusScript(
+          configDirectory,
+          newestVersionShellWord(cassandraYamlPath),
+          "Certificates of the authority",
+        ),
       ].join("\n"),
     ),
   );

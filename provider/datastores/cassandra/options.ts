@@ -53,7 +53,9 @@ export const optionsSchema = z.strictObject({
   /** The keyspaces and tables whose `gc_grace_seconds` do not limit how long a member may be down. */
   gcGraceExemptions: z
     .array(
-      z.string().regex(/^\w{1,48}(\.\w{1,222})?$/, mustBeMessage("a keyspace or a table, such as reaper_db or shop.sessions")),
+      z
+        .string()
+        .regex(/^\w{1,48}(\.\w{1,222})?$/, mustBeMessage("a keyspace or a table, such as reaper_db or shop.sessions")),
       mustBeMessage("a list of keyspaces and tables"),
     )
     .optional(),

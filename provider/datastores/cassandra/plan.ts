@@ -1,4 +1,10 @@
-import { hasPendingServerChange, isAwaitingInPlaceUpgrade, planContextOf, planHostPreparation, planUpdateStepsPerMember } from "../../member/planContext";
+import {
+  hasPendingServerChange,
+  isAwaitingInPlaceUpgrade,
+  planContextOf,
+  planHostPreparation,
+  planUpdateStepsPerMember,
+} from "../../member/planContext";
 import { memberNamesWhere } from "../../member/status";
 import { groupMembersForPlanning } from "../../member/membership";
 import {
@@ -62,11 +68,16 @@ export type Action =
  * 4. Members that are being removed decommission.
  */
 export function planClusterChanges(desired: DesiredClusterState, observed: Record<string, Status>): Step<Action>[] {
-  return withDowntimeWarning(planSteps(desired, observed), Object.entries(observed), optionsOf(desired).gcGraceExemptions);
+  return withDowntimeWarning(
+    planSteps(desired, observed),
+    Object.entries(observed),
+    optionsOf(desired).gcGraceExemptions,
+  );
 }
 
 /** Returns the options that planning depends on. They are undefined while they are unknown in a preview. */
-const optionsOf = ({ options }: DesiredClusterState): { racks?: string[]; gcGraceExemptions?: string[] } => options ?? {};
+const optionsOf = ({ options }: DesiredClusterState): { racks?: string[]; gcGraceExemptions?: string[] } =>
+  options ?? {};
 
 function planSteps(desired: DesiredClusterState, observed: Record<string, Status>): Step<Action>[] {
   const membership = groupMembersForPlanning(desired, observed, memberStatusModel.afterServerReplaced);
@@ -276,9 +287,7 @@ function planCleanups({ staying, serving, joining }: PlanContext): Step<"tidy">[
 /** Restarts, resizes or rebuilds the serving members that need it, one at a time and in rack order. */
 function planRestarts(context: PlanContext): Step<Action>[] {
   const waiting = runningMembers(context.staying)
-    .filter(
-      ([name, status]) => isServing(status) && (!status.current || hasPendingServerChange(context, name)),
-    )
+    .filter(([name, status]) => isServing(status) && (!status.current || hasPendingServerChange(context, name)))
     .sort(([, a], [, b]) => a.rack.localeCompare(b.rack))
     .map(([name]) => name);
   const startSteps = (name: string): Step<Action>[] => [{ do: "start", on: [name] }];

@@ -63,11 +63,20 @@ export const repairRangesOfLostMember: ActionHandler = async (cluster, { name },
   const repaired = new Set((await guest.probe(sh`cat ${record} 2>/dev/null || true`)).split("\n"));
   const { copies } = await requireClusterInfo(guest);
   for (const keyspace of Object.keys(copies).filter((each) => copies[each]! > 2 && each !== "system_traces")) {
-    const pending = (await readTokenRanges(cluster, guest, keyspace)).filter(({ range }) => !repaired.has(`${keyspace} ${range}`));
+    const pending = (await readTokenRanges(cluster, guest, keyspace)).filter(
+      ({ range }) => !repaired.has(`${keyspace} ${range}`),
+    );
     for (const { on, ranges } of batchRangesToRepair(pending, lost, serving)) {
       await waitForHealthyRing(cluster, serving, guest, { except });
-      await runNodetoolJob(await cluster.guest(on), `repair ${ranges.length} ranges of ${keyspace}`, repairArguments(keyspace, ranges));
-      await guest.run(sh`mkdir -p ${recordDirectory}; cat >>${record}`, ranges.map((range) => `${keyspace} ${range}\n`).join(""));
+      await runNodetoolJob(
+        await cluster.guest(on),
+        `repair ${ranges.length} ranges of ${keyspace}`,
+        repairArguments(keyspace, ranges),
+      );
+      await guest.run(
+        sh`mkdir -p ${recordDirectory}; cat >>${record}`,
+        ranges.map((range) => `${keyspace} ${range}\n`).join(""),
+      );
     }
   }
 };
@@ -76,7 +85,10 @@ async function readTokenRanges(cluster: CassandraContext, guest: Guest, keyspace
   const ranges = parseTokenRanges(await guest.probe(sh`nodetool describering ${keyspace}`));
   if (ranges.length === 0)
     throw new Error(`cannot read the token ranges of ${keyspace} with \`nodetool describering\` on ${guest.name}`);
-  return ranges.map(({ range, replicas }) => ({ range, replicas: replicas.map((each) => memberNameByAddress(cluster, each)) }));
+  return ranges.map(({ range, replicas }) => ({
+    range,
+    replicas: replicas.map((each) => memberNameByAddress(cluster, each)),
+  }));
 }
 
 /**

@@ -13,8 +13,16 @@ const netstats = (guest: Guest): Promise<string> => readNodetoolOutput("netstats
 
 /** The log messages with which a join or a decommission begins and fails, by the mode in which it runs. */
 const operations: Record<string, { begins: string; fails: string; failedMode: string }> = {
-  JOINING: { begins: "JOINING: Starting to bootstrap", fails: "Some data streaming failed", failedMode: "JOINING_FAILED" },
-  LEAVING: { begins: "LEAVING: sleeping", fails: "Error while decommissioning node", failedMode: "DECOMMISSION_FAILED" },
+  JOINING: {
+    begins: "JOINING: Starting to bootstrap",
+    fails: "Some data streaming failed",
+    failedMode: "JOINING_FAILED",
+  },
+  LEAVING: {
+    begins: "LEAVING: sleeping",
+    fails: "Error while decommissioning node",
+    failedMode: "DECOMMISSION_FAILED",
+  },
 };
 
 /**

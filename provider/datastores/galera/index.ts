@@ -39,7 +39,8 @@ export const galera: Datastore<Options, Status, Action> = {
     approval: actionApprovalRules,
     pauseRecovery: pauseAutomaticRecovery,
   },
-  cli: { dataDirectory: dataPath,
+  cli: {
+    dataDirectory: dataPath,
     report: reportMemberStatus,
     command: (cluster, guest, statementWords) =>
       runSqlFromCli(cluster, toGaleraGuest(guest, vendors[cluster.spec.options.vendor]), statementWords),

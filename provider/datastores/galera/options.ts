@@ -203,15 +203,15 @@ export const optionsSchema = z
     for (const key of Object.keys(configuration))
       if (key.includes(".") && !(vendor === "percona" && isComponentOption(key)))
         context.addIssue({ code: "custom", path: ["configuration", key], message: optionNameError });
-        for (const [key, value] of Object.entries(configuration).filter(
-          ([name]) => optionNameWithoutPrefixes(name) === providerOptionsSettingName,
-        ))
-          for (const message of validateProviderOptions(String(value), vendor))
-            context.addIssue({
-              code: "custom",
-              path: ["configuration", key],
-              message: `contains an invalid provider option: ${message}`,
-            });
+    for (const [key, value] of Object.entries(configuration).filter(
+      ([name]) => optionNameWithoutPrefixes(name) === providerOptionsSettingName,
+    ))
+      for (const message of validateProviderOptions(String(value), vendor))
+        context.addIssue({
+          code: "custom",
+          path: ["configuration", key],
+          message: `contains an invalid provider option: ${message}`,
+        });
   })
   .superRefine(({ version: desiredVersion, configuration }, context) => {
     for (const key of Object.keys(configuration).filter((option) => isRemovedOption(option, desiredVersion)))

@@ -1,4 +1,5 @@
-import { hasPendingServerChange,
+import {
+  hasPendingServerChange,
   planContextOf,
   planHostPreparation,
   planUpdateStepsPerMember,

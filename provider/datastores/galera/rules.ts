@@ -74,8 +74,7 @@ const checkNoDataVanished: Rule = (membership) => {
   );
   if (emptied.length === 0) return undefined;
   const rule = "cannot bootstrap or join a cluster with a member whose data has disappeared";
-  const wayForward =
-    `attach the volume that has the member's data. If that volume is lost and other members have the data, ${adviceOnResyncingMember()}`;
+  const wayForward = `attach the volume that has the member's data. If that volume is lost and other members have the data, ${adviceOnResyncingMember()}`;
   return running.length > 0
     ? new Refused(rule, describeMembers(counted), wayForward)
     : refusalSuggestingForcedRecovery(rule, counted, wayForward);

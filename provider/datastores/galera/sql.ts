@@ -41,7 +41,12 @@ export const runSqlFromCli = async (
   guest: GaleraGuest,
   statementWords: string[],
 ): Promise<string> =>
-  (await guest.run(`${guest.vendor.client} --table --default-character-set=utf8mb4 --connect-timeout=5`, statementWords.join(" "))).trimEnd();
+  (
+    await guest.run(
+      `${guest.vendor.client} --table --default-character-set=utf8mb4 --connect-timeout=5`,
+      statementWords.join(" "),
+    )
+  ).trimEnd();
 
 /**
  * Returns the command that loads an SQL dump from standard input. It allows the largest packets that a server can

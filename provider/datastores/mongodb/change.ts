@@ -19,7 +19,11 @@ export const statusWithPendingChange = (status: Status, change: ArgumentChange<O
 export const replicaStatusWithPendingChange = (status: Status, change: ArgumentChange<Options>): Status =>
   withPendingChange(status, change, ["replica"]);
 
-function withPendingChange(status: Status, { members, options, passwords }: ArgumentChange<Options>, affectedRoles: Role[]): Status {
+function withPendingChange(
+  status: Status,
+  { members, options, passwords }: ArgumentChange<Options>,
+  affectedRoles: Role[],
+): Status {
   if (!("configured" in status)) return status;
   const settings = options
     ? affectedRoles.flatMap((role) => describeChangedSettings(role, options.was, options.wanted))

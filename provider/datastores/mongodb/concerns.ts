@@ -6,7 +6,9 @@ import { majorityWriteConcern, readOrThrow, runCommand, type CommandReply } from
  * is a router, or the primary of a plain replica set.
  */
 export async function setMajorityDefaults(guest: Guest): Promise<void> {
-  const current = await readOrThrow<CommandReply & { defaultWriteConcernSource?: string }>(guest, { getDefaultRWConcern: 1 });
+  const current = await readOrThrow<CommandReply & { defaultWriteConcernSource?: string }>(guest, {
+    getDefaultRWConcern: 1,
+  });
   if (current.defaultWriteConcernSource !== "implicit") return;
   const concerns = { defaultReadConcern: { level: "majority" }, defaultWriteConcern: { w: "majority" } };
   await runCommand(guest, { setDefaultRWConcern: 1, ...concerns, ...majorityWriteConcern });

@@ -46,8 +46,13 @@ export const seedListOf = (members: Member[]): string =>
  * Returns the first line of the server's config file: a comment with a hash of the user's settings and triggers. It
  * shows whether a running server needs a restart.
  */
-function renderConfigFileHeader({ restartTrigger = "", upgradeTrigger = "", tuning }: Options, settings: Settings): string {
-  const reasons = [Object.entries(settings).sort(), restartTrigger, upgradeTrigger, tuning].filter((each) => each !== undefined);
+function renderConfigFileHeader(
+  { restartTrigger = "", upgradeTrigger = "", tuning }: Options,
+  settings: Settings,
+): string {
+  const reasons = [Object.entries(settings).sort(), restartTrigger, upgradeTrigger, tuning].filter(
+    (each) => each !== undefined,
+  );
   return `# settings ${sha256(JSON.stringify(reasons))}`;
 }
 

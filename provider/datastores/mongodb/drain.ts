@@ -90,7 +90,9 @@ async function requestRemoval({ router, shard }: Drain): Promise<RemoveShardRepl
       reply.errmsg!,
       "on a router, add another shard to the zone with `sh.addShardToZone`, or remove the zone's ranges with `sh.removeRangeFromZone`. Then run `pulumi up` again",
     );
-  return reply.codeName === "ShardNotFound" ? { ok: 1, state: "completed" } : requireCommandSuccess(router, command, reply);
+  return reply.codeName === "ShardNotFound"
+    ? { ok: 1, state: "completed" }
+    : requireCommandSuccess(router, command, reply);
 }
 
 /** Takes the next action of a drain. Returns true once the shard is removed, and otherwise a progress message. */
@@ -140,8 +142,13 @@ async function moveDatabase(drain: Drain, database: string): Promise<string> {
   const to = drain.shardFor(database);
   const remaining = await listUnshardedCollections(router, await primaryOf(drain), [database]);
   const [reason] = unsupported.values();
-  if (movesCollections && reason === undefined && remaining.length > 0) return `${remaining[0]!.namespace} is still there`;
-  refuseWriteOutage(cluster, remaining, reason ? `moveCollection reports: ${reason}` : "only movePrimary can move them");
+  if (movesCollections && reason === undefined && remaining.length > 0)
+    return `${remaining[0]!.namespace} is still there`;
+  refuseWriteOutage(
+    cluster,
+    remaining,
+    reason ? `moveCollection reports: ${reason}` : "only movePrimary can move them",
+  );
   drain.copying = { to, namespaces: remaining.map(({ namespace }) => namespace) };
   const outcome = await pollLongRunningCommand(router, { movePrimary: database, to });
   if (outcome !== true) return outcome;

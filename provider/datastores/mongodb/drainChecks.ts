@@ -51,15 +51,27 @@ export interface DrainTargets {
 }
 
 /** Chooses the shard that receives each database. Throws if the unsharded data cannot move safely. */
-export async function chooseDrainTargets(cluster: MongoDbContext, router: Guest, primary: Guest): Promise<DrainTargets> {
+export async function chooseDrainTargets(
+  cluster: MongoDbContext,
+  router: Guest,
+  primary: Guest,
+): Promise<DrainTargets> {
   const { features = "7.0" } = await queryServerState(primary);
   const movesCollections = parseInt(features, 10) >= 8;
   const databases = await listDatabaseSizes(primary);
-  const unsharded = await listUnshardedCollections(router, primary, databases.map(({ name }) => name));
-  if (!movesCollections) refuseWriteOutage(cluster, unsharded, `MongoDB ${features} can move them only with movePrimary`);
+  const unsharded = await listUnshardedCollections(
+    router,
+    primary,
+    databases.map(({ name }) => name),
+  );
+  if (!movesCollections)
+    refuseWriteOutage(cluster, unsharded, `MongoDB ${features} can move them only with movePrimary`);
   const free = await measureFreeSpace(cluster, router);
   const total = databases.reduce((sum, { sizeOnDisk }) => sum + sizeOnDisk, 0);
-  const shardedBytes = Math.max(0, unsharded.reduce((rest, { bytes }) => rest - bytes, total));
+  const shardedBytes = Math.max(
+    0,
+    unsharded.reduce((rest, { bytes }) => rest - bytes, total),
+  );
   const targets = assignDatabasesToShards({ unsharded, shardedBytes, free, movesCollections });
   const [emptiest] = Object.keys(free).sort((a, b) => free[b]! - free[a]!);
   return { movesCollections, shardFor: (database) => targets.get(database) ?? emptiest! };

@@ -210,20 +210,24 @@ async function observeInstallation(guest: Guest, cluster: MongoDbContext, member
         `echo "options=$(base64 -w 0 ${newestVersionShellWord(serverConfigFile)} 2>/dev/null)"`,
         `echo "running=$(base64 -w 0 ${startupConfigSnapshotFile} 2>/dev/null)"`,
         `[ -s ${keyFile} ] || echo keyless=yes`,
-        printCertificateStatusScript(configDirectory, newestVersionShellWord(serverConfigFile), "Certificates of the authority"),
+        printCertificateStatusScript(
+          configDirectory,
+          newestVersionShellWord(serverConfigFile),
+          "Certificates of the authority",
+        ),
       ].join("\n"),
     ),
   );
-  const [options, started = ""] = [answers.options, answers.running].map((text = "") => Buffer.from(text, "base64").toString());
+  const [options, started = ""] = [answers.options, answers.running].map((text = "") =>
+    Buffer.from(text, "base64").toString(),
+  );
   return {
     ...parsePackageStatus(answers, missing, cluster),
     configured:
       !answers.keyless &&
       hasTuning(answers, tuningProfile(spec.options)) &&
       options === renderServerConfigFile(spec, member, authority),
-    current:
-      runsWithDesiredSettings(started, spec.options, member.name) &&
-      isPackageUpgradeApplied(answers, cluster),
+    current: runsWithDesiredSettings(started, spec.options, member.name) && isPackageUpgradeApplied(answers, cluster),
     ...parseCertificateStatus(answers, cluster),
   };
 }

@@ -80,4 +80,5 @@ export const settingsFor = ({ configuration }: Options, role: Role): Settings =>
   (role === "replica" ? configuration : configuration[role]) as Settings;
 
 /** Returns the name of the argument that holds the settings of one role. */
-export const settingsArgumentFor = (role: Role): string => (role === "replica" ? "configuration" : `configuration.${role}`);
+export const settingsArgumentFor = (role: Role): string =>
+  role === "replica" ? "configuration" : `configuration.${role}`;

@@ -25,7 +25,12 @@ export const formatGib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed
  * Chooses a shard for each database. A database's unsharded collections stay together, so the largest database goes
  * first, to the shard with the most free space. Throws `Refused` if one does not fit.
  */
-export function assignDatabasesToShards({ unsharded, shardedBytes, free, movesCollections }: DrainLoad): Map<string, string> {
+export function assignDatabasesToShards({
+  unsharded,
+  shardedBytes,
+  free,
+  movesCollections,
+}: DrainLoad): Map<string, string> {
   const share = shardedBytes / Object.keys(free).length;
   const room = Object.entries(free).map(([shard, bytes]) => ({ shard, bytes: bytes - share }));
   const databases = [...new Set(unsharded.map(({ namespace }) => databaseOf(namespace)))].map((name) => {

@@ -1,4 +1,9 @@
-import { isAwaitingInPlaceUpgrade, planContextOf, planHostPreparation, type PlanContext as BasePlanContext } from "../../member/planContext";
+import {
+  isAwaitingInPlaceUpgrade,
+  planContextOf,
+  planHostPreparation,
+  type PlanContext as BasePlanContext,
+} from "../../member/planContext";
 import { memberNamesWhere, type Statuses as StatusesOf } from "../../member/status";
 import { groupMembersForPlanning, type Membership } from "../../member/membership";
 import {
@@ -354,7 +359,7 @@ const hasStaleMarkers = ({ guests }: PlanContext): boolean =>
  * Returns how many members of the cluster may be down at once, and the reason to show to the user. The limit equals the
  * number of shards: each shard may have one member down, because a replica set of three then keeps its majority.
  */
-export const maxUnavailableMembers = (members: string[]): { most: number; because: string } => 
+export const maxUnavailableMembers = (members: string[]): { most: number; because: string } =>
   members.some((name) => roleOf(name) === "replica")
     ? { most: 1, because: "only one member of a replica set may be down at a time" }
     : {

@@ -49,7 +49,8 @@ export function installationFor(options: Options, member: string): PackageInstal
     packages: () => packages,
     prefer: (to, version) => pinPackageVersion(to, [software.server.name], `${version}.*`),
     repository: async (_, version = "8.0") => vendors[options.vendor].repository(version),
-    offers: async (from) => [(await from.probe(printCandidateVersionScript(software.server.name))).trim()].filter(Boolean),
+    offers: async (from) =>
+      [(await from.probe(printCandidateVersionScript(software.server.name))).trim()].filter(Boolean),
   };
 }
 
@@ -103,4 +104,3 @@ chown ${owner} ${certificateKeyFile}.new; mv ${certificateKeyFile}.new ${certifi
   }
   await markCertificatesLoaded(guest, configDirectory);
 };
-

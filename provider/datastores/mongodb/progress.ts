@@ -69,8 +69,13 @@ export function createDrainMeter({ router, donors, recipient }: DrainParticipant
     );
     return withoutZeros({
       migrations: migrations(statistics.map((each) => [each.name, each.countDonorMoveChunkCommitted ?? 0])),
-      "moved documents deleted": deleted(statistics.map((each) => [each.name, each.countDocsDeletedByRangeDeleter ?? 0])),
-      "documents copied or indexed": copied([...(await readCopyOperations(router)), ...(await countCopies(await recipient()))]),
+      "moved documents deleted": deleted(
+        statistics.map((each) => [each.name, each.countDocsDeletedByRangeDeleter ?? 0]),
+      ),
+      "documents copied or indexed": copied([
+        ...(await readCopyOperations(router)),
+        ...(await countCopies(await recipient())),
+      ]),
     });
   };
 }

@@ -86,7 +86,8 @@ export const isPrimaryOrSecondary = ({ state }: ReplicationInfo): boolean =>
   state === "primary" || state === "secondary";
 
 /** Returns whether a member has fallen off the oplog, so that only a new initial sync can bring it back. */
-export const isTooStale = ({ state, status }: ReplicationInfo): boolean => state === "syncing" && status.tooStale === true;
+export const isTooStale = ({ state, status }: ReplicationInfo): boolean =>
+  state === "syncing" && status.tooStale === true;
 
 /** Returns the host that a member considers its primary. */
 export const reportedPrimaryHost = ({ status }: ReplicationInfo): string | undefined =>

@@ -7,7 +7,13 @@ import type { Member } from "../../planning/spec";
 import type { MemberStatusRow } from "../datastore";
 import { memberNameOfHost, type MongoDbContext } from "./configuration";
 import { queryServerState } from "./observe";
-import { isPrimaryOrSecondary, isTooStale, selfReportedLagSeconds, reportedPrimaryHost, type ReplicationInfo } from "./replication";
+import {
+  isPrimaryOrSecondary,
+  isTooStale,
+  selfReportedLagSeconds,
+  reportedPrimaryHost,
+  type ReplicationInfo,
+} from "./replication";
 import { memberGroupNameOf, memberHasDataVolume } from "./roles";
 import { renderLoginScript } from "./mongoshScripts";
 import { administratorCredentials, mongoshShellPrefix } from "./mongosh";
@@ -48,7 +54,8 @@ function lagReport(replication: ReplicationInfo): MemberStatusRow["lag"] {
 function describeProblem(cluster: MongoDbContext, name: string, replication: ReplicationInfo): string | undefined {
   if (replication.state === undefined) return `MongoDB on ${name} is not responding: ${replication.status.errmsg}`;
   if (replication.state === "routes") return undefined;
-  if (isTooStale(replication)) return `${name} has fallen off the oplog; \`pulumi refresh\` and \`pulumi up\` resync it`;
+  if (isTooStale(replication))
+    return `${name} has fallen off the oplog; \`pulumi refresh\` and \`pulumi up\` resync it`;
   if (!isPrimaryOrSecondary(replication)) return `${name} cannot serve data, because its state is ${replication.state}`;
   if (reportedPrimaryHost(replication) === undefined) return `${name} sees no primary in its replica set`;
   const away = replication.status

@@ -1,4 +1,9 @@
-import { hasPendingServerChange, planUpdateStepsPerMember, type PlanContext, type RestartAction as SharedRestartAction } from "../../member/planContext";
+import {
+  hasPendingServerChange,
+  planUpdateStepsPerMember,
+  type PlanContext,
+  type RestartAction as SharedRestartAction,
+} from "../../member/planContext";
 import { memberNamesWhere } from "../../member/status";
 import { batchRollingUpdateSteps, parallelSteps, type Step } from "../../planning/step";
 import { memberHasDataVolume } from "./roles";

@@ -19,7 +19,11 @@ const allDocuments = { cursor: { batchSize: 1_000_000 } };
 
 /** Returns the collections of which a shard has chunks. */
 export async function listChunkedCollections(router: Guest, shard: string): Promise<ChunkedCollection[]> {
-  const flags = { unsplittable: "$of.unsplittable", noBalance: "$of.noBalance", permitMigrations: "$of.permitMigrations" };
+  const flags = {
+    unsplittable: "$of.unsplittable",
+    noBalance: "$of.noBalance",
+    permitMigrations: "$of.permitMigrations",
+  };
   const { cursor } = await readOrThrow<CursorReply<ChunkedCollection>>(router, {
     aggregate: "chunks",
     $db: "config",
@@ -43,9 +47,12 @@ export async function listPrimaryDatabases(router: Guest, shard: string): Promis
 
 /** Returns the size of the files of each database on a shard. `member` is one of its members. */
 export async function listDatabaseSizes(member: Guest): Promise<{ name: string; sizeOnDisk: number }[]> {
-  const { databases } = await readOrThrow<CommandReply & { databases: { name: string; sizeOnDisk: number }[] }>(member, {
-    listDatabases: 1,
-  });
+  const { databases } = await readOrThrow<CommandReply & { databases: { name: string; sizeOnDisk: number }[] }>(
+    member,
+    {
+      listDatabases: 1,
+    },
+  );
   return databases.filter(({ name }) => !["admin", "config", "local"].includes(name));
 }
 
@@ -77,7 +84,9 @@ export async function listUnshardedCollections(
         primary,
         ...batch.map((collStats) => ({ collStats, $db })),
       );
-      collections.push(...batch.map((name, index) => ({ namespace: `${$db}.${name}`, bytes: replies[index]?.totalSize ?? 0 })));
+      collections.push(
+        ...batch.map((name, index) => ({ namespace: `${$db}.${name}`, bytes: replies[index]?.totalSize ?? 0 })),
+      );
     }
   }
   return collections;
@@ -85,4 +94,9 @@ export async function listUnshardedCollections(
 
 /** Counts the DDL operations, such as a `movePrimary`, that a shard coordinates. */
 export const countDdlCoordinators = async (primary: Guest): Promise<number> =>
-  (await readOrThrow<CommandReply & { n: number }>(primary, { count: "system.sharding_ddl_coordinators", $db: "config" })).n;
+  (
+    await readOrThrow<CommandReply & { n: number }>(primary, {
+      count: "system.sharding_ddl_coordinators",
+      $db: "config",
+    })
+  ).n;

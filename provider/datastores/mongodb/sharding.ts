@@ -47,7 +47,12 @@ export const addShard: ActionHandler = handlerThatRunsOncePerStep(
 );
 
 /** The error codes which mean that a long command is still running on the server. */
-const inProgressCodes = ["MaxTimeMSExpired", "ConflictingOperationInProgress", "LockBusy", "ReshardCollectionInProgress"];
+const inProgressCodes = [
+  "MaxTimeMSExpired",
+  "ConflictingOperationInProgress",
+  "LockBusy",
+  "ReshardCollectionInProgress",
+];
 
 /**
  * Sends a long-running command to a router, and waits up to a minute for it. Returns true if the command has finished.

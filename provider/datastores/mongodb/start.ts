@@ -80,7 +80,10 @@ export const startMemberWithExistingData: ActionHandler = async (cluster, member
         replication.status.myState === memberStateCodes.initialSync ||
         isTooStale(replication);
       // A member that has fallen off the oplog is a secondary until it has tried all sync sources.
-      const isReplicating = replication.state === "primary" || Boolean(replication.status.syncSourceHost) || selfReportedLagSeconds(replication) === 0;
+      const isReplicating =
+        replication.state === "primary" ||
+        Boolean(replication.status.syncSourceHost) ||
+        selfReportedLagSeconds(replication) === 0;
       return (
         needsNoPrimary ||
         (isPrimaryOrSecondary(replication) && reportedPrimaryHost(replication) !== undefined && isReplicating) ||

@@ -27,5 +27,10 @@ export const vertica: Datastore<Options, Status, Action> = {
   plan: planClusterChanges,
   disruption: { maxUnavailable: maxUnavailableMembers },
   actions: { handlers: handlersByAction, approval: actionApprovalRules },
-  cli: { dataDirectory: databasePath, report: reportMemberStatus, command: runSqlCommand, stdinCommand: sqlStdinCommand },
+  cli: {
+    dataDirectory: databasePath,
+    report: reportMemberStatus,
+    command: runSqlCommand,
+    stdinCommand: sqlStdinCommand,
+  },
 };

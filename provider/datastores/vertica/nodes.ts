@@ -12,7 +12,15 @@ import { kSafetyQuery, waitForAllNodesUp, findRespondingNode } from "./gates";
 import { connectToMembers, readAdmintoolsConf, chooseAdmintoolsHost, backUpAdmintoolsConf } from "./hosts";
 import { readVolumeMetadata } from "./volumeNotes";
 import { applyLicenseAndParameters } from "./parameters";
-import { clientPort, databaseName, databasePath, dataPath, allMembers, systemdUnit, type VerticaContext } from "./layout";
+import {
+  clientPort,
+  databaseName,
+  databasePath,
+  dataPath,
+  allMembers,
+  systemdUnit,
+  type VerticaContext,
+} from "./layout";
 import type { ActionHandler } from "./prepare";
 import { rebalanceProgress } from "./progress";
 import { checkRebalanceSpace } from "./rules";

@@ -34,7 +34,9 @@ export class AdminToolFailed extends Error {
  * disk I/O of a node that accepts queries may be that of clients.
  */
 const measureToolProgress = async (guest: Guest): Promise<ProgressCounters> =>
-  runQueries(guest, { nodes: "SELECT node_name FROM nodes" }).then(rebalanceProgress(guest), () => measureVolumeIo(guest));
+  runQueries(guest, { nodes: "SELECT node_name FROM nodes" }).then(rebalanceProgress(guest), () =>
+    measureVolumeIo(guest),
+  );
 
 /** Waits until the Vertica tool that this package started on a member has exited. Times out only if progress stalls. */
 export const waitForAdminToolToFinish = (

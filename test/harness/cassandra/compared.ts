@@ -88,6 +88,11 @@ export const alike = (statuses: Seen): Record<string, unknown> =>
       .map(([name, status]) => {
         const { was: _, ...shown } = status as Status & { was?: unknown };
         if (shown.is === "silent") return [name, { ...shown, why: undefined }];
-        return [name, shown.is === "up" ? { ...shown, id: name, space: undefined, keyspaces: undefined, shortGcGrace: undefined } : shown];
+        return [
+          name,
+          shown.is === "up"
+            ? { ...shown, id: name, space: undefined, keyspaces: undefined, shortGcGrace: undefined }
+            : shown,
+        ];
       }),
   );

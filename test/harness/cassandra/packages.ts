@@ -5,4 +5,3 @@ export async function packagesOf(version: "4.1" | "5.0") {
   const { source, key } = await serveCassandra(version, console.log);
   return { version, packages: { source: `deb ${source}`, key } };
 }
-

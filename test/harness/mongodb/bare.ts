@@ -31,7 +31,10 @@ export class BareMongoDb extends Cluster {
       datastore,
       port: 27017,
       hasVolume: memberHasDataVolume,
-      options: async () => ({ ...(await optionsForVersion(version)), configuration: datastore === "mongodb" ? shortWaits : {} }),
+      options: async () => ({
+        ...(await optionsForVersion(version)),
+        configuration: datastore === "mongodb" ? shortWaits : {},
+      }),
     });
   }
 

@@ -189,7 +189,10 @@ export async function applyConfiguration(
   await configureTuning(guest, tuningProfileOfMember(spec, member.name));
   const outcome = await applyToRunningServer(guest, member, { before, options, ...trust });
   // The options file is written after everything above, so an up-to-date file proves that all of that was done.
-  await writeConfigurationFile(guest, optionsFile, options, { ...optionsFileAccess, isStaged: outcome === "needs restart" });
+  await writeConfigurationFile(guest, optionsFile, options, {
+    ...optionsFileAccess,
+    isStaged: outcome === "needs restart",
+  });
   await markCertificatesLoaded(guest, certificateDirectory);
   return outcome !== "not running";
 }

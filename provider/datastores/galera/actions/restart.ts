@@ -85,7 +85,9 @@ const restartWithStagedOptions: ActionHandler = withStagedSettings(stopAndStart,
     return { unit, files: [optionsFile] };
   },
   start: (cluster, member) =>
-    allMemberNames(cluster).length > 1 ? joinMemberToCluster(cluster, member) : startSingleMemberCluster(cluster, member),
+    allMemberNames(cluster).length > 1
+      ? joinMemberToCluster(cluster, member)
+      : startSingleMemberCluster(cluster, member),
 });
 
 /** Starts a member that was just stopped, and waits until it is back in the cluster with the `present` members. */
@@ -217,8 +219,16 @@ async function stopForNewPackages(cluster: GaleraContext, member: Member, step: 
   await stopDatabase(cluster, member);
 }
 
-export const shutDownForUpgrade: ActionHandler = async (cluster, member, step = { do: "shutdown", on: [member.name] }) => {
-  const release = await downloadMajorVersion(cluster, member, installationFor(await connectToMember(cluster, member.name)));
+export const shutDownForUpgrade: ActionHandler = async (
+  cluster,
+  member,
+  step = { do: "shutdown", on: [member.name] },
+) => {
+  const release = await downloadMajorVersion(
+    cluster,
+    member,
+    installationFor(await connectToMember(cluster, member.name)),
+  );
   await refuseIncompatibleRelease(cluster, member.name, release ?? "");
   await stopForNewPackages(cluster, member, step);
 };

@@ -240,7 +240,10 @@ async function valuesAtNextStart(
   const given = parseSettings(options);
   const parts = settings
     .filter(isProviderOption)
-    .map((key): [string, string] => [key, given.get(key)?.replace(/^.* = /, "") ?? providerOptionDefault(key, guest.vendor.name)]);
+    .map((key): [string, string] => [
+      key,
+      given.get(key)?.replace(/^.* = /, "") ?? providerOptionDefault(key, guest.vendor.name),
+    ]);
   const variables = settings.filter((key) => !isProviderOption(key));
   if (variables.length === 0) return new Map(parts);
   const next = await queryVariablesAtNextStart(

@@ -14,7 +14,11 @@ function patchNumber(packageVersion: string, major: string): number | undefined 
  * Throws if a Percona 8.4 release cannot join the running 8.0 members. 8.0.41 changed the replication protocol, which 8.4
  * has only from 8.4.4. Call this before that release opens the member's data, because it then cannot go back to 8.0.
  */
-export async function refuseIncompatibleRelease(cluster: GaleraContext, member: string, release: string): Promise<void> {
+export async function refuseIncompatibleRelease(
+  cluster: GaleraContext,
+  member: string,
+  release: string,
+): Promise<void> {
   if (cluster.spec.options.vendor !== "percona" || (patchNumber(release, "8.4") ?? Infinity) >= 4) return;
   for (const name of await findServingMembers(cluster, allMemberNames(cluster))) {
     const guest = await connectToMember(cluster, name);

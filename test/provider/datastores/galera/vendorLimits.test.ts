@@ -6,7 +6,10 @@ import { refuseIncompatibleRelease } from "../../../../provider/datastores/galer
 import { cluster } from "../../../support/cluster";
 
 const errorsOf = (configuration: object, vendor = "percona") =>
-  optionsSchema.safeParse({ vendor, configuration }).error?.issues.map(({ message }) => message).join("; ") ?? "";
+  optionsSchema
+    .safeParse({ vendor, configuration })
+    .error?.issues.map(({ message }) => message)
+    .join("; ") ?? "";
 
 describe("Percona's settings", () => {
   it("cannot have a dot in the file name of the binary log or its index", () => {
@@ -32,7 +35,9 @@ describe("Percona's settings", () => {
 describe("a Percona 8.4 release", () => {
   function joins(running: string, release: string): Promise<void> {
     const probe = async (command: string) =>
-      command.includes("dpkg-query") ? `1:${running}-1.bookworm\n` : "wsrep_cluster_status\tPrimary\nwsrep_local_state_comment\tSynced\n";
+      command.includes("dpkg-query")
+        ? `1:${running}-1.bookworm\n`
+        : "wsrep_cluster_status\tPrimary\nwsrep_local_state_comment\tSynced\n";
     const context = cluster(["db-1", "db-2"], { vendor: "percona" }, async (name) => ({ name, probe }));
     return refuseIncompatibleRelease(context, "db-2", `1:${release}-1.bookworm`);
   }
@@ -48,7 +53,9 @@ describe("a Percona 8.4 release", () => {
 
 describe("the server's warning about open files", () => {
   const warningsOf = (connections: number) =>
-    parseValidationOutput(`[Warning] Changed limits: max_open_files: 1024  max_connections: ${connections} (was 777)  table_cache: 200 (was 2000)`).warnings.length;
+    parseValidationOutput(
+      `[Warning] Changed limits: max_open_files: 1024  max_connections: ${connections} (was 777)  table_cache: 200 (was 2000)`,
+    ).warnings.length;
 
   it("is logged only if it has lowered max_connections", () => deepEqual([warningsOf(594), warningsOf(777)], [1, 0]));
 });

@@ -21,7 +21,13 @@ describe("mongodb: the shards that receive the databases of a removed shard", ()
     throws(() => assign({ "shop.orders": 75, "shop.items": 75 }), /collections of shop need 150\.0 GiB.*80\.0 GiB/));
 
   it("differ for databases that fit only apart", () =>
-    deepEqual([...assign({ "shop.orders": 70, "logs.lines": 75 })], [["logs", "db-1"], ["shop", "db-2"]]));
+    deepEqual(
+      [...assign({ "shop.orders": 70, "logs.lines": 75 })],
+      [
+        ["logs", "db-1"],
+        ["shop", "db-2"],
+      ],
+    ));
 
   it("need twice the size of a collection that moves by itself", () =>
     throws(() => assign({ "shop.orders": 50 }, true), /need 100\.0 GiB/));
@@ -46,8 +52,16 @@ describe("mongodb: a drain", () => {
       };
       return { ...real, probe: send, run: send };
     };
-    const cluster = { ...set, guest, leaving: shard.map(member), spec: { ...set.spec, members: ["db-router-1", "db-2-1"].map(member) } };
-    return { done, step: fast(() => drainShard(cluster, member("db-1-1"), { do: "drain", on: shard, argument: "db-1" })) };
+    const cluster = {
+      ...set,
+      guest,
+      leaving: shard.map(member),
+      spec: { ...set.spec, members: ["db-router-1", "db-2-1"].map(member) },
+    };
+    return {
+      done,
+      step: fast(() => drainShard(cluster, member("db-1-1"), { do: "drain", on: shard, argument: "db-1" })),
+    };
   }
   const isMarked = (line: string) => line.includes('"left":true');
 

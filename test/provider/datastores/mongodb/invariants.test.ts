@@ -31,29 +31,30 @@ const plainSize = fc.record({ shards: fc.constant(0), members: fc.constantFrom(1
 /**
  * New or running clusters whose size or settings change. A joining member may still have the data from when it left.
  */
-const changesOf = (size: fc.Arbitrary<Size>) => fc
-  .record({
-    from: fc.option(size, { freq: 3, nil: undefined }),
-    to: size,
-    how: fc.constantFrom({}, { configured: false }, { configured: false, current: false }, { secured: false }),
-    returns: fc.boolean(),
-  })
-  .map(({ from, to, how, returns }) => {
-    const there = Object.entries(from ? running(named(from)) : {}).map(([name, status]) => [
-      name,
-      // A router has no accounts of its own.
-      { ...status, ...how, ...(!memberHasDataVolume(name) && { secured: true }) },
-    ]);
-    const comes = (name: string): Status => (returns && from && memberHasDataVolume(name) ? returned(name) : blank);
-    return {
-      members: named(to),
-      was: from && named(from),
-      seen: {
-        ...Object.fromEntries(named(to).map((name) => [name, comes(name)])),
-        ...Object.fromEntries(there),
-      } as Seen,
-    };
-  });
+const changesOf = (size: fc.Arbitrary<Size>) =>
+  fc
+    .record({
+      from: fc.option(size, { freq: 3, nil: undefined }),
+      to: size,
+      how: fc.constantFrom({}, { configured: false }, { configured: false, current: false }, { secured: false }),
+      returns: fc.boolean(),
+    })
+    .map(({ from, to, how, returns }) => {
+      const there = Object.entries(from ? running(named(from)) : {}).map(([name, status]) => [
+        name,
+        // A router has no accounts of its own.
+        { ...status, ...how, ...(!memberHasDataVolume(name) && { secured: true }) },
+      ]);
+      const comes = (name: string): Status => (returns && from && memberHasDataVolume(name) ? returned(name) : blank);
+      return {
+        members: named(to),
+        was: from && named(from),
+        seen: {
+          ...Object.fromEntries(named(to).map((name) => [name, comes(name)])),
+          ...Object.fromEntries(there),
+        } as Seen,
+      };
+    });
 
 proofs<Status>("mongodb", {
   // Drops the steps without members, which only announce work for a later plan.

@@ -16,7 +16,7 @@ export function isWell(members: string[], observed: Seen): string[] {
   const isWhole =
     shards.length === 0 ||
     (now?.balancer === "on" &&
-    isDeepStrictEqual(Object.entries(now.shards).sort(), Object.entries(sharding.shards).sort()));
+      isDeepStrictEqual(Object.entries(now.shards).sort(), Object.entries(sharding.shards).sort()));
   return [
     ...(isWhole ? [] : [`the cluster has ${JSON.stringify(now)}`]),
     ...members.flatMap((name) => wrongWith(name, members, observed)),
