@@ -7,7 +7,7 @@ describe("draining the shards of a MongoDB cluster, on real guests", function ()
   const isMarkedAsRemoved = async (name: string) =>
     JSON.parse(await cluster.runOn(name, "cat /var/lib/datastore/.datastore.json")).left;
   const shards = async () =>
-    (await cluster.admin({ listShards: 1 })).shards.map(({ _id, draining }) => `${_id}${draining ? " drains" : ""}`);
+    (await cluster.admin({ listShards: 1 })).shards.map(({ _id, draining }: { _id: string; draining?: true }) => `${_id}${draining ? " drains" : ""}`);
 
   it("creates two shards with 7.0, of which the first has all data", async () => {
     await cluster.up(withShards("db-1-1"));
@@ -71,7 +71,7 @@ describe("draining the shards of a MongoDB cluster, on real guests", function ()
       ["router", "setParameter.taskExecutorPoolSize", "many"],
     ] as const;
     for (const [role, name, value] of settings) {
-      const configuration = { ...shortWaits, [role]: { ...shortWaits[role], [name]: value } };
+      const configuration = { ...shortWaits, [role]: { ...(role !== "router" && shortWaits[role]), [name]: value } };
       await rejects(
         cluster.up(withShards("db-2-1"), { configuration }),
         new RegExp(`server rejects.*reports: \\S.*correct .configuration\\.${role}`),

@@ -64,7 +64,7 @@ function memory(start: Record<string, Word>) {
       volatileFields: () => [],
     },
     disruption: { maxUnavailable: () => ({ most: 1, because: "" }) },
-    cli: { report: async () => ({ role: "in", state: "in" }), command: async () => "" },
+    cli: { dataDirectory: "/data", report: async () => ({ role: "in", state: "in" }), command: async () => "" },
     beforeEnd: (async () => undefined) as (step: Action, name: string) => Promise<void>,
     observe: async (_, { name }) => {
       log.push(`look at ${name}`);

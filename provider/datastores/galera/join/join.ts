@@ -22,6 +22,7 @@ import { checkNoMemberHasNewerWrites } from "../rules";
 import type { Status } from "../status";
 import { databaseUnitState } from "../sql";
 import { clearBootstrapFlagsScript } from "../actions/start";
+import { refuseIncompatibleRelease } from "../upgrade/compatibility";
 import { repairAndSyncSystemTables, upgradeTablesOffline } from "../upgrade/tables";
 import { sstCompleteShellTest, raiseOpenFileLimit } from "./transfer";
 import { connectToMember, type GaleraGuest } from "../guest";

@@ -91,9 +91,7 @@ describe("cassandra: a preview from the stored status", () => {
     const observed = seenAs(4);
     const there = recall(named(3), observed);
     deepEqual(answer({ members: named(3), forget: ["db-4"] }, { ...there, "db-4": unreachableStatus("gone") }), [
-      "repair db-1",
-      "repair db-2",
-      "repair db-3",
+      "repair db-1 (the token ranges of db-4)",
       "remove db-1 (db-4 is permanently gone)",
       "verify db-1 db-2 db-3",
     ]);
@@ -139,8 +137,7 @@ describe("cassandra: a recreated server", () => {
         3,
       ),
       [
-        "repair db-1",
-        "repair db-2",
+        "repair db-1 (the token ranges of db-3)",
         "join db-3 (streams all its data from the other members)",
         "verify db-1 db-2 db-3",
       ],

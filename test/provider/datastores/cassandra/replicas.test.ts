@@ -3,7 +3,6 @@ import { cassandra } from "../../../../provider/datastores/cassandra";
 import { systemReplicationStatements } from "../../../../provider/datastores/cassandra/accounts";
 import { parseShortGcGrace } from "../../../../provider/datastores/cassandra/downtime";
 import { batchRangesToRepair, parseTokenRanges } from "../../../../provider/datastores/cassandra/repair";
-import { cluster } from "../../../support/cluster";
 import { answerOf } from "../../../support/plans";
 import { happened } from "./happened";
 import { named, running } from "./model";
@@ -74,7 +73,7 @@ describe("cassandra: the repair before a restore", () => {
 
 describe("cassandra: the replication of the system keyspaces", () => {
   function changes(members: number, nodes: number, [auth, distributed, traces]: number[], copies: number): string[] {
-    const { spec } = cluster(named(members), { dataCenter: "dc1" });
+    const spec = { members: named(members), options: { dataCenter: "dc1" } } as never;
     const ring = Object.fromEntries(named(nodes).map((name) => [name, {}]));
     const info = {
       ring,

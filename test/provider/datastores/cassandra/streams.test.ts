@@ -1,5 +1,6 @@
-import { deepEqual, doesNotReject } from "node:assert/strict";
-import { readStreamProgress, waitForStreams } from "../../../../provider/datastores/cassandra/streams";
+import { deepEqual, doesNotReject, equal } from "node:assert/strict";
+import { createProgressMeter } from "../../../../provider/datastores/cassandra/progress";
+import { readOperationMode, waitForStreams } from "../../../../provider/datastores/cassandra/streams";
 
 const netstats = `Mode: JOINING
 Bootstrap 5a1c7c20-e13c-11f0-8f0e-1b2f6c1d0a11
@@ -11,15 +12,46 @@ Bootstrap 5a1c7c20-e13c-11f0-8f0e-1b2f6c1d0a11
 `;
 const guestThat = (says: string) => ({ probe: async (command: string) => (command.includes("netstats") ? says : "") });
 
-describe("the progress of a Cassandra member", () => {
-  it("is the total of its streams with all other members", async () =>
-    deepEqual(await readStreamProgress(guestThat(netstats) as never), {
-      "MiB streamed": 1025,
-      "MiB to stream in total": 6146,
-    }));
+const compactionstats = (done: number) => `pending tasks 2
+id                                   compaction type keyspace table  completed total   unit  progress
+7a1c7c20-e13c-11f0-8f0e-1b2f6c1d0a11 Compaction      shop     orders ${done * 9}     9999999 bytes 1.00%
+8a1c7c20-e13c-11f0-8f0e-1b2f6c1d0a11 Validation      shop     orders ${done}      9999999 bytes 1.00%
+`;
 
-  it("is empty if there are no streams", async () =>
-    deepEqual(await readStreamProgress(guestThat("Mode: NORMAL\nNot sending any streams.\n") as never), {}));
+describe("the progress of a Cassandra member", () => {
+  function meter() {
+    const says = { netstats: "", compactionstats: "" };
+    const probe = async (_: string, query: string) => `ok ${Buffer.from(says[query.trim() as "netstats"]).toString("base64")}`;
+    return { says, measure: createProgressMeter({ name: "db-1", probe } as never) };
+  }
+
+  it("is the total of its streams, including those that have ended", async () => {
+    const { says, measure } = meter();
+    says.netstats = netstats;
+    deepEqual(await measure(), { "KiB streamed": 1025 * 1024 });
+    says.netstats = netstats.replace("Bootstrap 5", "Repair 6");
+    deepEqual(await measure(), { "KiB streamed": 2050 * 1024 });
+  });
+
+  it("includes a validation, but not the compactions that clients cause", async () => {
+    const { says, measure } = meter();
+    deepEqual(await measure(), {});
+    says.compactionstats = compactionstats(4096);
+    deepEqual(await measure(), { "KiB processed": 4 });
+  });
+});
+
+describe("the mode of a Cassandra 4.1 server", () => {
+  const modeOf = (mode: string, lastLine: string) =>
+    readOperationMode({ probe: async (command: string) => (command.includes("journalctl") ? lastLine : `Mode: ${mode}\n`) } as never);
+
+  it("shows a failure that only its log has", async () => {
+    equal(await modeOf("JOINING", "WARN Some data streaming failed. Use nodetool to check"), "JOINING_FAILED");
+    equal(await modeOf("LEAVING", "ERROR Error while decommissioning node"), "DECOMMISSION_FAILED");
+  });
+
+  it("shows none once the operation has begun again", async () =>
+    equal(await modeOf("LEAVING", "INFO LEAVING: sleeping 30000 ms for batch processing"), "LEAVING"));
 });
 
 describe("the wait for a Cassandra member's streams", () => {

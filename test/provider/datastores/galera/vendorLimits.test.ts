@@ -38,7 +38,7 @@ describe("a Percona 8.4 release", () => {
       command.includes("dpkg-query")
         ? `1:${running}-1.bookworm\n`
         : "wsrep_cluster_status\tPrimary\nwsrep_local_state_comment\tSynced\n";
-    const context = cluster(["db-1", "db-2"], { vendor: "percona" }, async (name) => ({ name, probe }));
+    const context = cluster(["db-1", "db-2"], { vendor: "percona" }, async (name) => ({ name, probe }) as never);
     return refuseIncompatibleRelease(context, "db-2", `1:${release}-1.bookworm`);
   }
 
