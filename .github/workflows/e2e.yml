@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        datastore: [cassandra, mariadb, mongodb, mongodb-replica-set, percona, redis, vertica]
+        datastore: [cassandra, mariadb, mongodb-replica-set, mongodb, percona, redis, vertica]
     uses: ./.github/workflows/debian.yml
     with:
       script: test:e2e

@@ -44,8 +44,15 @@ export async function writeConfigurationFile(
     return guest.write(staged, text, file);
   }
   const wrote = await guest.write(path, text, file);
-  const removed = await guest.run(sh`[ ! -e ${staged} ] || rm -v ${staged}`);
-  return wrote || removed !== "";
+  if ((await findStagedFiles(guest, [path])).length === 0) return wrote;
+  await guest.run(sh`rm ${staged}`);
+  return true;
+}
+
+/** Returns those of the given files that have a staged version. */
+async function findStagedFiles(guest: Guest, files: string[]): Promise<string[]> {
+  const staged = (await guest.probe(sh`ls ${files.map(stagedPathOf)} 2>/dev/null || true`)).split("\n");
+  return files.filter((path) => staged.includes(stagedPathOf(path)));
 }
 
 /** How a datastore's restart installs staged files. */
@@ -98,14 +105,10 @@ const previousPathOf = (path: string): string => `${path}.previous`;
 
 /** Installs the staged versions of these files, keeps the versions that they replace, and returns their paths. */
 async function installStagedFiles(guest: Guest, files: string[]): Promise<string[]> {
-  const commands = files.map(
-    (path) => sh`if [ -e ${stagedPathOf(path)} ]; then
-  cp -p ${path} ${previousPathOf(path)}; cp -p ${stagedPathOf(path)} ${path}.new; sync ${previousPathOf(path)} ${path}.new
-  mv ${path}.new ${path}; rm ${stagedPathOf(path)}; echo ${path}
-fi`,
-  );
-  const output = await guest.run(commands.join("\n"));
-  const installed = files.filter((path) => output.split("\n").includes(path));
+  const installed = await findStagedFiles(guest, files);
+  for (const path of installed)
+    await guest.run(sh`cp -p ${path} ${previousPathOf(path)}; cp -p ${stagedPathOf(path)} ${path}.new
+sync ${previousPathOf(path)} ${path}.new; mv ${path}.new ${path}; rm ${stagedPathOf(path)}`);
   if (installed.some((path) => path.endsWith(".service"))) await guest.run("systemctl daemon-reload");
   return installed;
 }

@@ -22,7 +22,7 @@ describe("the command line", () => {
       "logs",
       "client",
       "unlock",
-      "Only `unlock --force` and what you run with `client` or `ssh` change anything",
+      "Only `unlock --force`, `set-aside` and what you run with `client` or `ssh` change anything",
     ])
       ok(out.replace(/\s+/g, " ").includes(words), words);
     for (const [command, ...words] of [

@@ -46,7 +46,7 @@ describe("invalid arguments", () => {
     [{ members: 2, allowUnsafe: ["even-members"] }, lost(2, half, "under-three-members")],
     [
       { allowUnsafe: ["all"] },
-      'allowUnsafe.0 must be one of under-three-members, even-members, no-replicas, uneven-racks; it is "all"',
+      'allowUnsafe.0 must be one of under-three-members, even-members, no-replicas, uneven-racks, shrink-blocks-writes; it is "all"',
     ],
     [{ flavor: "" }, 'flavor must be the name or id of a flavor; it is ""'],
     [{ image: 12 }, "image must be the name or id of an image; it is 12"],

@@ -48,8 +48,7 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
         "install events-2",
         "mount events-2",
         "configure events-2",
-        "repair events-1",
-        "repair events-3",
+        "repair events-1 (the token ranges of events-2)",
         "join events-2 (streams all its data from the other members)",
         verified,
       ]);
@@ -105,7 +104,7 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
       await fixture.refresh();
       match(
         await fixture.refused(["up", "--yes", "--skip-preview"]),
-        /cannot start a member that was down for longer than gc_grace_seconds.*Seen: .*gc_grace_seconds.*delete the member's server and volume.*Only if all members went down together/s,
+        /cannot start a member that was down for longer than gc_grace_seconds.*Seen: .*gc_grace_seconds.*set-aside events-3.*Only if all members went down together/s,
       );
       await guest.probe(`rm ${heartbeat}`);
       await fixture.up();

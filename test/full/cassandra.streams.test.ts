@@ -55,7 +55,7 @@ describe("a Cassandra cluster whose streams break in the middle, on real guests"
           await breakStream("events-1", "events-1"),
           /events-4 could not join, because a stream failed.*Run `pulumi up` again/,
         );
-        match((await fixture.up()).stdout, /\d+ MiB streamed/);
+        match((await fixture.up()).stdout, /\d+ KiB streamed/);
       },
       { within: 300 },
     );

@@ -62,7 +62,7 @@ describe("a Cassandra cluster in two zones whose servers change, on real guests"
     await fixture.setConfig({ volumeType: "fast", replace: ["events-2"] });
     match(
       (await fixture.previewed()).join("; "),
-      /repair events-\d; repair events-\d; join events-2 \(streams all its data/,
+      /repair events-\d \(the token ranges of events-2\); join events-2 \(streams all its data/,
     );
     await fixture.during("another volume type", () => fixture.up());
     await fixture.whole(three);

@@ -7,7 +7,9 @@ describe("draining the shards of a MongoDB cluster, on real guests", function ()
   const isMarkedAsRemoved = async (name: string) =>
     JSON.parse(await cluster.runOn(name, "cat /var/lib/datastore/.datastore.json")).left;
   const shards = async () =>
-    (await cluster.admin({ listShards: 1 })).shards.map(({ _id, draining }: { _id: string; draining?: true }) => `${_id}${draining ? " drains" : ""}`);
+    (await cluster.admin({ listShards: 1 })).shards.map(
+      ({ _id, draining }: { _id: string; draining?: true }) => `${_id}${draining ? " drains" : ""}`,
+    );
 
   it("creates two shards with 7.0, of which the first has all data", async () => {
     await cluster.up(withShards("db-1-1"));

@@ -36,7 +36,8 @@ export function checkReplicasSurvive(
   loss: Loss,
   { evidence, removeNodes }: { evidence: string; removeNodes: string },
 ): Refused | undefined {
-  const unnamed: Record<string, Replication> = fewest === undefined ? {} : { "a keyspace": { copies: fewest, ignoresRacks: true } };
+  const unnamed: Record<string, Replication> =
+    fewest === undefined ? {} : { "a keyspace": { copies: fewest, ignoresRacks: true } };
   const atRisk = Object.entries<Replication>({ ...(keyspaces ?? unnamed), system_auth: { copies: own } }).filter(
     ([, replication]) => maxLostReplicas(replication, loss) > Math.floor(replication.copies / 2),
   );

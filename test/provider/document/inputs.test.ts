@@ -97,7 +97,7 @@ describe("inputs", () => {
   it("refuses an unknown datastore", () => {
     throws(
       () => datastoreByName("oracle"),
-      /unknown datastore "oracle": must be one of cassandra, galera, mongodb, redis, vertica/,
+      /unknown datastore "oracle": must be one of cassandra, galera, mongodb, mongodb-replica-set, redis, vertica/,
     );
     throws(() => datastoreByName("constructor"), /unknown datastore/);
     doesNotThrow(() => datastoreByName(news.datastore));

@@ -304,7 +304,7 @@ describe("diff", () => {
     const olds = { ...stored({}), ...ring, seen: observed, members: four, known: four, unreached: ["orders-4"] };
     await diff("orders", olds, { ...known, ...ring, forget: ["orders-4"] });
     deepEqual(fleet.printed.map((line) => line.replace("[orders] ", "")).slice(1), [
-      ...["repair orders-1", "repair orders-2", "repair orders-3"],
+      "repair orders-1 (the token ranges of orders-4)",
       "remove orders-1 (orders-4 is permanently gone)",
       "verify orders-1 orders-2 orders-3",
       "leave orders-4 (only if orders-4 can be reached again)",

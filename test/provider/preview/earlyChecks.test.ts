@@ -79,7 +79,7 @@ describe("the early check of a change, before any resource is modified", () => {
     };
     match(
       (await refused({}, { before }))!,
-      /cannot bootstrap or join a cluster with a member whose data has disappeared.*delete the member's server and volume/,
+      /cannot bootstrap or join a cluster with a member whose data has disappeared.*set-aside MEMBER/,
     );
     equal(await refused({}, { before: { ...before, volumes: volumes.filter((id) => id !== volume) } }), undefined);
   });

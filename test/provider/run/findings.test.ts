@@ -1,4 +1,6 @@
 import { deepEqual } from "node:assert/strict";
+import { hostRequirements as mongoDbRequirements } from "../../../provider/datastores/mongodb/requirements";
+import { checkProcessor } from "../../../provider/member/preflight/system";
 import { mock } from "node:test";
 import { hostRequirements } from "../../../provider/datastores/galera/requirements";
 import {
@@ -344,6 +346,18 @@ describe("preflight findings", () => {
         expected,
       );
     });
+
+  it("a processor that cannot run MongoDB", async () => {
+    const check = async (flags: string) => {
+      const [, host] = await machines(second({ flags }));
+      return checkProcessor({ ...host!, needs: mongoDbRequirements({ vendor: "mongodb" }, "db-1-1") }, [])?.rule;
+    };
+    deepEqual(
+      [await check("fpu sse2"), await check("fpu avx avx2")],
+      ["cannot run MongoDB on a processor without AVX", undefined],
+    );
+    used.add(checkProcessor);
+  });
 
   it("has a case for every check", () =>
     deepEqual(

@@ -29,7 +29,10 @@ describe("the test tiers", () => {
   });
 
   it("refuse an unknown name, and list the known ones", () => {
-    throws(() => select("e2e", ["galera"]), /use one of cassandra, mariadb, mongodb, percona, redis, vertica$/);
+    throws(
+      () => select("e2e", ["galera"]),
+      /use one of cassandra, mariadb, mongodb-replica-set, mongodb, percona, redis, vertica$/,
+    );
     throws(() => select("test", ["units"]), /units is neither a test file nor a tier \(.*unit/);
   });
 

@@ -19,15 +19,25 @@ describe("a Cassandra server that has exited", () => {
       throwIfServerExited(guest("ERROR no disk") as never),
       /Cassandra on db-1 exited: ERROR no disk\. Check/,
     );
-    await rejects(throwIfServerExited(guest("") as never), /its journal shows no error/);
   });
 
-  it("must be replaced if it was down for longer than gc_grace_seconds", () =>
+  it("is reported with the last lines of its journal if they hold no error", () => {
+    const probe = async (command: string) =>
+      command.includes("grep -vE") ? "Unrecognized VM option\nCould not create the JVM\n" : guest("").probe(command);
+    return rejects(
+      throwIfServerExited({ name: "db-1", probe } as never),
+      /its journal ends with: Unrecognized VM option \| Could not create the JVM/,
+    );
+  });
+
+  it("is refused with remedies that delete nothing if it was down for longer than gc_grace_seconds", () =>
     rejects(
       throwIfServerExited(
-        guest("There are tables for which gc_grace_seconds is older than the lastly known time") as never,
+        guest(
+          "There are tables for which gc_grace_seconds is older than the lastly known time. Invalid tables: a.b,a.c",
+        ) as never,
       ),
-      /cannot start a member that was down for longer than gc_grace_seconds.*\. Seen: .*Way forward: if other members kept running, .*: delete the member's server and volume.*Only if all members went down together, run `sudo rm \/var\/lib\/datastore\/cassandra\/heartbeat`/,
+      /cannot start a member that was down for longer than gc_grace_seconds.*\. Seen: .* of a\.b, a\.c\. Way forward: .*`gcGraceExemptions`.*set-aside db-1.*Only if all members went down together, run `sudo rm \/var\/lib\/datastore\/cassandra\/heartbeat`/,
     ));
 });
 

@@ -38,14 +38,15 @@ describe("the nodetool output of Cassandra 5.0.9", () => {
     const { told } = await readClusterInfo(guestThat(status, cluster));
     deepEqual(told!.ring, ring);
     equal(told!.schemas, 1);
-    deepEqual(replicationFactorsOf(told!), { copies: 5, fewest: 1, own: 2 });
+    const keyspaces = { notes: { copies: 1, ignoresRacks: true }, shop: { copies: 5 } };
+    deepEqual(replicationFactorsOf(told!), { copies: 5, fewest: 1, own: 2, keyspaces });
     deepEqual(await readRing(guestThat(status)), ring);
   });
 
   it("includes the replication factor of a user keyspace whose name begins with `system`", async () => {
     const renamed = cluster.replace("notes ->", "system_notes ->").replace("shop ->", "systems ->");
     const { told } = await readClusterInfo(guestThat(status, renamed));
-    deepEqual(replicationFactorsOf(told!), { copies: 5, fewest: 1, own: 2 });
+    deepEqual(Object.keys(replicationFactorsOf(told!).keyspaces!), ["system_notes", "systems"]);
   });
 
   it("is parsed correctly if a rack name contains a space", async () => {

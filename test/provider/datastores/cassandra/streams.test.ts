@@ -21,7 +21,8 @@ id                                   compaction type keyspace table  completed t
 describe("the progress of a Cassandra member", () => {
   function meter() {
     const says = { netstats: "", compactionstats: "" };
-    const probe = async (_: string, query: string) => `ok ${Buffer.from(says[query.trim() as "netstats"]).toString("base64")}`;
+    const probe = async (_: string, query: string) =>
+      `ok ${Buffer.from(says[query.trim() as "netstats"]).toString("base64")}`;
     return { says, measure: createProgressMeter({ name: "db-1", probe } as never) };
   }
 
@@ -43,7 +44,9 @@ describe("the progress of a Cassandra member", () => {
 
 describe("the mode of a Cassandra 4.1 server", () => {
   const modeOf = (mode: string, lastLine: string) =>
-    readOperationMode({ probe: async (command: string) => (command.includes("journalctl") ? lastLine : `Mode: ${mode}\n`) } as never);
+    readOperationMode({
+      probe: async (command: string) => (command.includes("journalctl") ? lastLine : `Mode: ${mode}\n`),
+    } as never);
 
   it("shows a failure that only its log has", async () => {
     equal(await modeOf("JOINING", "WARN Some data streaming failed. Use nodetool to check"), "JOINING_FAILED");

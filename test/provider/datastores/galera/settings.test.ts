@@ -23,6 +23,7 @@ interface Wish {
 }
 
 const [optionsFile, runningFile] = ["/etc/mysql/mariadb.conf.d/99-datastore.cnf", "/run/datastores/options"];
+const stagedFile = "/run/datastores/staged/99-datastore.cnf";
 
 /**
  * Fakes a running member and its files. `types` lists the variables that the server can change at runtime, and `next`
@@ -60,6 +61,7 @@ async function server(
     [optionsFile, textOf(options)],
     ...(running ? [[runningFile, textOf(running)] as const] : []),
   ]);
+  const newest = () => files.get(stagedFile) ?? files.get(optionsFile)!;
   const told: string[] = [];
   const said: string[] = [];
   const guest: Guest = {
@@ -74,7 +76,9 @@ async function server(
       if (command.includes("openssl s_client")) return "Verification: OK\n";
       if (command.includes("SELECT 1")) return `${JSON.stringify(way("not-a-secret"))}\n---\n1\n`;
       if (command.includes("dpkg-query"))
-        return `version=1:10.11.19-0+deb12u1\nguarded=yes\noptions=${Buffer.from(files.get(optionsFile)!).toString("base64")}\n${files.has(runningFile) ? `---\n${files.get(runningFile)!}` : ""}`;
+        return `version=1:10.11.19-0+deb12u1\nguarded=yes\noptions=${Buffer.from(newest()).toString("base64")}\n${files.has(runningFile) ? `---\n${files.get(runningFile)!}` : ""}`;
+      if (command.startsWith(`cat "$(ls ${stagedFile}`)) return newest();
+      if (command.startsWith(`ls ${stagedFile}`)) return files.has(stagedFile) ? `${stagedFile}\n` : "";
       const [, path] = /^(?:\[ -s \S+ \] && )?cat (\S+)/.exec(command) ?? [];
       if (path) return files.get(path) ?? "";
       if (command.includes("/^Variables (--/"))
@@ -332,7 +336,7 @@ describe("galera settings", () => {
   });
 
   describe("settings that need a restart", () => {
-    it("are written, and the running values are recorded until the restart", () =>
+    it("wait for the restart outside the options file, and the running values are recorded", () =>
       fast(async () => {
         const wish = { configuration: { performance_schema: true, max_connections: 100 } };
         const {
@@ -344,11 +348,11 @@ describe("galera settings", () => {
         } = await server(wish, { options: {}, types: { max_connections: "INT" }, next: { max_connections: "100" } });
         await configure();
         deepEqual(
-          [told, changedSettings(files.get(runningFile)!, textOf({})), files.get(optionsFile)],
-          [["SET GLOBAL max_connections = 100;"], ["max_connections"], textOf(wish)],
+          [told, changedSettings(files.get(runningFile)!, textOf({})), files.get(optionsFile), files.get(stagedFile)],
+          [["SET GLOBAL max_connections = 100;"], ["max_connections"], textOf({}), textOf(wish)],
         );
         deepEqual(settled(await probe()), { configured: true, current: false });
-        files.set(runningFile, files.get(optionsFile)!);
+        files.set(runningFile, files.get(stagedFile)!);
         deepEqual(settled(await probe()), { configured: true, current: true });
       }));
 

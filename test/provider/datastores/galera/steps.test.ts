@@ -70,7 +70,7 @@ describe("galera steps", () => {
     const refused = (observed: string) => ({
       message:
         `refused: cannot use a major version of the database other than the cluster's \`version\`. Seen: db-1 ${observed} MariaDB 1:10.11.19-0+deb12u1, but 11.4 is required. ` +
-        "Way forward: set `image` to an image whose package sources offer that version. Or set `version` to the version that the image offers. For a new cluster, you can also omit `version`.",
+        "Way forward: set `packages` to a source that offers that version, or `image` to an image whose sources do. Or set `version` to the version that is offered. For a new cluster, you can also omit `version`.",
     });
     const missing = "mariadb-server\nmariadb-backup\n";
     const journal = "Reading package lists...\nE: Version '1:11.4.*' for 'mariadb-server' was not found\n";
@@ -630,7 +630,7 @@ describe("galera steps", () => {
         const { three } = guests({}, { unit: "ActiveState=failed\nResult=exit-code\nNRestarts=0", journal });
         await rejects(
           handlersByAction.verify(three, member("db-1")),
-          /delete the server and the volume of db-1, then run `pulumi refresh` and `pulumi up`$/,
+          /set-aside db-1`, which keeps the old data on the volume, then `pulumi refresh` and `pulumi up`/,
         );
       }));
 

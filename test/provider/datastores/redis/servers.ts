@@ -615,6 +615,7 @@ export function guests(
     },
   };
 
+  const stagedFile = "/run/datastores/staged/server.conf";
   const guest = (self: Server): Guest => ({
     name: self.name,
     log: () => undefined,
@@ -644,11 +645,16 @@ export function guests(
         const [client, others] = [/^user default .*\n/m.exec(self.file)![0], removeDefaultUserAclLine(self.file)];
         return `version=5:7.0.15-1~deb12u5\nguarded=yes\noptions=${others === removeDefaultUserAclLine(file) ? sha256(removeDefaultUserAclLine(renderConfigFile(redis.spec, memberOf(self.name), passwords, authority))) : ""}\nclient=${sha256(client)}\n---\n${renderConfigHeader(redis.spec.options)}`;
       }
-      if (command === "cat /etc/datastores/redis/server.conf") return self.file;
+      if (command.startsWith("cat /run/datastores/options "))
+        return (
+          self.files.get("/run/datastores/options") ?? renderConfigHeader({ vendor, persistence, configuration: {} })
+        );
+      const staged = self.files.get(stagedFile);
+      if (command.startsWith(`ls ${stagedFile} `)) return staged === undefined ? "" : `${stagedFile}\n`;
+      if (command.startsWith(`cat "$(ls ${stagedFile} `)) return staged ?? self.file;
+      if (command.startsWith("cat /etc/datastores/redis/server.conf")) return self.file;
       const [, path] = /^(?:\[ -s \S+ \] && )?cat (\S+) 2>\/dev\/null \|\| true$/.exec(command) ?? [];
       if (path !== undefined) return self.files.get(path) ?? "";
-      const [, sum] = /^grep -c ([0-9a-f]{64}) \/etc\/datastores\/redis\/server\.conf /.exec(command) ?? [];
-      if (sum !== undefined) return `${self.file.split(sum).length - 1}\n`;
       if (command.startsWith("timeout 10 openssl s_client ")) return "Verification: OK\n";
       if (command.startsWith("runuser -u redis -- timeout 10 /usr/bin/redis-server ")) return "";
       throw new Error(`nobody asks ${self.name} ${command}`);
@@ -656,6 +662,7 @@ export function guests(
     run: async (command, stdin = "") => {
       if (command.startsWith("python3 -c")) return told(self, command, stdin, true);
       if (command.startsWith("mkdir -p /usr/local/lib/datastores") || command === "systemctl daemon-reload") return "";
+      if (command === "mkdir -p /run/datastores/staged") return "";
       for (const line of command
         .replace(allowUnverifiedStartScript, "")
         .split(/[;\n]/)
@@ -699,7 +706,7 @@ export function guests(
         self.file = content;
         return wrote;
       }
-      if (path === "/run/datastores/options" || path.startsWith("/etc/datastores/redis/")) {
+      if (path.startsWith("/run/datastores/") || path.startsWith("/etc/datastores/redis/")) {
         self.files.set(path, content);
         return true;
       }
