@@ -252,7 +252,7 @@ export class MongoDbCluster extends pulumi.ComponentResource {
           vendor,
           version,
           configuration,
-          shrinkMayBlockWrites: args.allowUnsafe?.includes(Unsafe.ShrinkBlocksWrites) || undefined,
+          shrinkMayBlockWrites: acceptsBlockedWrites(args),
         },
         rootPassword: securedArgs.password,
         recovery: recovery && { from: recovery.from, evidence: recovery.evidence },
@@ -273,6 +273,10 @@ export class MongoDbCluster extends pulumi.ComponentResource {
     this.registerOutputs(outputs);
   }
 }
+
+/** Returns undefined rather than false, so that the stored options of other clusters do not change. */
+const acceptsBlockedWrites = ({ allowUnsafe = [] }: ClusterArgs): true | undefined =>
+  allowUnsafe.includes(Unsafe.ShrinkBlocksWrites) || undefined;
 
 type RolePlacement = MemberPlacement & { role: "config" | "shard" | "router" };
 

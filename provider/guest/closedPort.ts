@@ -17,6 +17,7 @@ export async function closePort(guest: Guest, port: number, allowed: string[] = 
     ...allowed.map((address) => `priority 10 to ${address} ${replies} lookup main`),
     `priority 11 ${replies} prohibit`,
   ];
+  const commands = rules.map((rule) => `ExecStart=ip rule add ${rule}`);
   const text = `[Unit]
 Description=Keep clients away from a database that has no password yet
 Wants=network-pre.target
@@ -26,7 +27,7 @@ DefaultDependencies=no
 [Service]
 Type=oneshot
 RemainAfterExit=yes
-${rules.map((rule) => `ExecStart=ip rule add ${rule}`).join("\n")}
+${commands.join("\n")}
 ExecStart=-ip -6 rule add priority 11 ${replies} prohibit
 ExecStopPost=/bin/sh -c 'for family in -4 -6; do while ip $$family rule del ipproto tcp sport ${port} 2>/dev/null; do :; done; done'
 

@@ -17,8 +17,10 @@ export const printMajorVersionScript = (name: string): string =>
   `${printInstalledVersionScript(name)} | sed -En 's/^([0-9]+:)?([0-9]+[.][0-9]+).*/\\2/p'`;
 
 /** Returns a shell command that prints apt's candidate version of a package, or nothing if no source offers it. */
-export const printCandidateVersionScript = (name: string, preferences?: string): string =>
-  sh`LC_ALL=C apt-cache ${[...(preferences ? ["-o", `Dir::Etc::Preferences=${preferences}`] : []), "policy"]} ${name} | sed -n 's/^ *Candidate: *\\([^ (]\\)/\\1/p'`;
+export function printCandidateVersionScript(name: string, preferences?: string): string {
+  const command = preferences === undefined ? ["policy"] : ["-o", `Dir::Etc::Preferences=${preferences}`, "policy"];
+  return sh`LC_ALL=C apt-cache ${command} ${name} | sed -n 's/^ *Candidate: *\\([^ (]\\)/\\1/p'`;
+}
 
 /** Returns the major version in a Debian version, such as `10.11` for `1:10.11.6-0+deb12u1`, or undefined. */
 export const parseMajorVersion = (debianVersion: string): string | undefined =>

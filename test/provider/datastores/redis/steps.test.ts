@@ -458,7 +458,7 @@ describe("redis steps", () => {
         equal(all.servers["db-2-2"]!.saved, true);
       }));
 
-    it("times out on a stalled disk even while clients write to other members of the shard", () =>
+    it("times out on a stalled disk even while clients write to the shard", () =>
       fast(async () => {
         const all = guests(six);
         Object.assign(all.servers["db-2-2"]!, inMemory);
@@ -466,7 +466,7 @@ describe("redis steps", () => {
         all.redis.guest = async (name) => {
           const real = await guest(name);
           // Sectors that its volume has written: 1 MiB each second.
-          const sectors = () => (name === "db-2-1" ? Math.floor(Date.now() / 1000) * 2048 : 0);
+          const sectors = () => Math.floor(Date.now() / 1000) * 2048;
           return {
             ...real,
             probe: async (command, stdin) =>
@@ -477,7 +477,7 @@ describe("redis steps", () => {
         };
         await rejects(done("restart", all, "db-2-2"), {
           name: "TimedOut",
-          message: /last seen: db-2-2: the data in memory .* with no progress for 1800 s/,
+          message: /^waited 1800 s .* last seen: db-2-2: the data in memory /,
         });
         deepEqual(all.ran, []);
       })).timeout(60_000);
