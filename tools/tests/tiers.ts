@@ -83,7 +83,7 @@ export const tiers: Tier[] = [
       "provider/datastores/galera/recovery/*",
       "provider/datastores/redis/{crashHook,program}",
       "provider/guest/{certificates,shell,traffic}",
-      "provider/member/tuning/service",
+      "provider/member/{stagedSettings,tuning/service}",
       "tools/{cache,mongodb}",
     ],
     needs: [linux, programs("bash", "python3", "flock", "openssl", "pgrep", "ssh-agent")],

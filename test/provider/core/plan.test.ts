@@ -39,6 +39,17 @@ describe("planCluster", () => {
       deferred: [],
     }));
 
+  it("upgrades only the last member with a canary, on the same image too", () => {
+    const onOlderVersion = Object.fromEntries(
+      Object.entries(all(names, "synced")).map(([name, status]) => [name, { ...status, version: "8.0" }]),
+    );
+    const { steps } = planCluster(galera, { ...withCanary, vendor: "percona", version: "8.4" }, onOlderVersion);
+    deepEqual(
+      steps.filter((step) => step.do === "shutdown").flatMap(({ on }) => on),
+      ["db-3"],
+    );
+  });
+
   it("passes the options to the planner", () => {
     const received: unknown[] = [];
     planCluster({ plan: (desired) => (received.push(desired.options), []) }, withCanary, outdated);
