@@ -1,6 +1,7 @@
 import type { Guest } from "../../guest/guest";
 import { buildFindCommand, readOrThrow, runReadCommands, type CommandReply, type CursorReply } from "./mongosh";
 import type { UnshardedCollection } from "./placement";
+import { memberGroupNameOf } from "./roles";
 
 /** A collection of which a shard has chunks. */
 export interface ChunkedCollection {
@@ -59,7 +60,10 @@ export async function listDatabaseSizes(member: Guest): Promise<{ name: string; 
 /** The number of collections whose sizes are read with one request, which must be answered within a minute. */
 const collectionsPerRequest = 200;
 
-/** Returns the users' unsharded collections in these databases on a shard. `primary` is the shard's primary member. */
+/**
+ * Returns the users' unsharded collections in these databases whose data are on a shard. `primary` is the shard's primary
+ * member. A database's primary shard also lists the collections that are elsewhere, as empty ones.
+ */
 export async function listUnshardedCollections(
   router: Guest,
   primary: Guest,
@@ -68,16 +72,18 @@ export async function listUnshardedCollections(
   const { cursor } = await readOrThrow<CursorReply<{ _id: string }>>(router, {
     aggregate: "collections",
     $db: "config",
-    pipeline: [{ $match: { unsplittable: { $ne: true } } }, { $project: { _id: 1 } }],
+    pipeline: [{ $project: { _id: 1 } }],
     ...allDocuments,
   });
-  const sharded = new Set(cursor!.firstBatch.map(({ _id }) => _id));
+  const shardedOrElsewhere = new Set(cursor!.firstBatch.map(({ _id }) => _id));
+  for (const { _id, unsplittable } of await listChunkedCollections(router, memberGroupNameOf(primary.name)))
+    if (unsplittable) shardedOrElsewhere.delete(_id);
   const collections: UnshardedCollection[] = [];
   for (const $db of databases) {
     const command = { listCollections: 1, $db, nameOnly: true, filter: { type: "collection" } };
     const names = (await readOrThrow<CursorReply<{ name: string }>>(primary, command))
       .cursor!.firstBatch.map(({ name }) => name)
-      .filter((name) => !sharded.has(`${$db}.${name}`) && !/^system\.(?!buckets\.)/.test(name));
+      .filter((name) => !shardedOrElsewhere.has(`${$db}.${name}`) && !/^system\.(?!buckets\.)/.test(name));
     for (let first = 0; first < names.length; first += collectionsPerRequest) {
       const batch = names.slice(first, first + collectionsPerRequest);
       const replies = await runReadCommands<(CommandReply & { totalSize?: number })[]>(
