@@ -89,6 +89,8 @@ describe("faults of a MongoDB replica set, on real guests", function () {
       await cluster.up(members, await optionsForVersion("8.0")),
       /(shutdown db-rs-\d; install .*){3}commit db-rs-1/,
     );
+    // A query on a connection from before the stop must not wait for its timeout of a minute.
+    doesNotMatch(cluster.log, /start db-rs-\d: done in ([5-9]\d|\d{3})\./);
     const { featureCompatibilityVersion } = await cluster.admin({ getParameter: 1, featureCompatibilityVersion: 1 });
     deepEqual(featureCompatibilityVersion, { version: "8.0" });
   });

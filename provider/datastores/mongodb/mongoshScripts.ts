@@ -60,6 +60,8 @@ async function close(key) {
 }
 for (let line = nextLine(); line; line = nextLine()) {
   const request = EJSON.parse(line);
+  // Reading blocks the event loop. Let the driver notice a connection that was closed meanwhile, or it would hang on it.
+  await new Promise((resolve) => setTimeout(resolve, 10));
   if (request.anew) await close(JSON.stringify(request.login));
   await print(EJSON.stringify(await repliesTo(request)));
 }`;
