@@ -31,7 +31,7 @@ const dependencies = {
   percona: ["libdbd-mysql-perl", "mysql-common", "psmisc", "socat", "lsof", "rsync"],
   perconaStandIn: ["libaio1", "liburing2", "libnuma1", "libncurses6", "libsnappy1v5"],
   redis: ["libatomic1", "libjemalloc2", "liblzf1"],
-  vertica: ["dialog"],
+  vertica: ["dialog", "locales"],
 };
 
 /**
