@@ -1,10 +1,15 @@
 import { deepEqual, doesNotMatch, equal, match, rejects } from "node:assert/strict";
 import { gzipSync } from "node:zlib";
+import { addGuestFiles } from "../../devcloud";
 import { Client } from "../harness/galera/client";
 import { absent, Cluster, numbered } from "../steps/cluster";
 
 describe("faults of a MariaDB cluster, on real guests", function () {
   const cluster = new Cluster(this, { datastore: "galera", port: 3306, options: async () => ({ vendor: "mariadb" }) });
+  // The image of these guests has no package source for MariaDB.
+  before(() =>
+    addGuestFiles({ "/etc/apt/sources.list.d/debian.list": "deb http://deb.debian.org/debian bookworm main\n" }),
+  );
   const members = numbered(3);
   const sql = (statements: string) => cluster.runOn("db-1", "mariadb -N -B", statements);
   const onAll = (command: string) => Promise.all(members.map((name) => cluster.runOn(name, command)));
