@@ -10,7 +10,7 @@ import { findSlowWrite, describeSlowWrite, type SlowWrite } from "../report/slow
 import type { Options } from "../options";
 import { isServingWsrepState } from "../status";
 import { queryWsrepStatus, isReceivingStateTransfer, databaseUnitState, wsrepStatusOf, type WsrepStatus } from "../sql";
-import { describeDonorErrors } from "../join/transfer";
+import { describeDonorErrors, measureStateTransfer } from "../join/transfer";
 import { connectToMember, type GaleraGuest } from "../guest";
 
 export type GaleraContext = RunContext<Options>;
@@ -38,14 +38,13 @@ export const waitOptionsWhileDiskIsBusy = (guest: GaleraGuest): WaitOptions => (
 });
 
 /**
- * Measures the I/O on a member's volume, as a sign that its start is making progress. Returns no measurements once the
+ * Measures a member's state transfer, or else the I/O on its volume, as a sign that its start is making progress. Returns no measurements once the
  * member serves clients, because client I/O never ends and would extend the wait forever.
  */
 const trafficUntilServing = async (guest: GaleraGuest): Promise<ProgressCounters> => {
   const view = await wsrepStatusOf(guest);
-  return isServingWsrepState(view?.cluster_status === "Primary", view?.local_state_comment)
-    ? {}
-    : measureVolumeIo(guest);
+  if (isServingWsrepState(view?.cluster_status === "Primary", view?.local_state_comment)) return {};
+  return (await isReceivingStateTransfer(guest)) ? measureStateTransfer(guest) : measureVolumeIo(guest);
 };
 
 /** Returns those of the given members that are serving in the cluster. Unreachable members are left out. */

@@ -1,5 +1,6 @@
+import type { ProgressCounters } from "../../../waiting";
 import { transferFlushedShellCondition } from "../../../guest/guard";
-import { sh } from "../../../guest/shell";
+import { parseKeyValues, sh } from "../../../guest/shell";
 import { dataPath as data, fileRecreatedByStateTransfer } from "../settings/configuration";
 import type { GaleraGuest } from "../guest";
 
@@ -34,4 +35,20 @@ journalctl -q -o cat -u ${guest.vendor.unit} --since=-${minutes}min 2>/dev/null 
     ? `. Way forward: change \`restartTrigger\` and run \`pulumi up\`. After a restart, a member can open ${maxOpenFiles} files`
     : "";
   return `. The donor ${guest.name} logged: ${lines.join(" | ")}${remedy}`;
+}
+
+/** Prints the name and the bytes of I/O of each program that receives or prepares a state transfer. */
+const transferIoScript = `for pid in $(pgrep -x 'socat|mbstream|xbstream|mariabackup|mariadb-backup|xtrabackup'); do
+  awk -v name="$(cat /proc/$pid/comm)" '/^[rw]char:/ { bytes += $2 } END { printf "%s=%.0f\\n", name, bytes }' /proc/$pid/io || true
+done 2>/dev/null`;
+
+/**
+ * Measures the state transfer that a member receives. The I/O of its volume would not do, because a joiner also stores
+ * the writes that clients make meanwhile.
+ */
+export async function measureStateTransfer(guest: GaleraGuest): Promise<ProgressCounters> {
+  const programs = Object.entries(parseKeyValues(await guest.probe(transferIoScript)));
+  return Object.fromEntries(
+    programs.map(([name, bytes]) => [`MiB through ${name}`, Math.floor(Number(bytes) / 2 ** 20)]),
+  );
 }

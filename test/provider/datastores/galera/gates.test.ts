@@ -37,6 +37,25 @@ describe("galera: waiting while clients write", () => {
       );
     }));
 
+  it("times out on a state transfer only once the transfer itself has stalled", () =>
+    fast(async () => {
+      const joiner = await connectToMember(guests(running("db-2", "db-3"), { traffic: written }).three, "db-1");
+      const startedAt = Date.now();
+      const received = () => Math.min(Date.now() - startedAt, 3_600_000) * 2 ** 20;
+      const probe: GaleraGuest["probe"] = async (command, input) => {
+        if (command.includes("sst_in_progress")) return "yes\n";
+        return command.includes("mbstream") ? `mbstream=${received()}\n` : joiner.probe(command, input);
+      };
+      await rejects(
+        waitUntil(
+          "the transfer",
+          { ...waitOptionsWhileDiskIsBusy({ ...joiner, probe }), every: 10_000 },
+          async () => "it runs",
+        ),
+        { name: "TimedOut", message: /^waited 54\d\d s .* MiB through mbstream, with no progress for 1800 s/ },
+      );
+    }));
+
   describe("for received data to be flushed", () => {
     /** Creates a member that is still starting and has `left()` MiB of dirty pages. */
     const settling = async (left: () => number): Promise<GaleraGuest> => {

@@ -60,7 +60,9 @@ describe("vertica's options", () => {
 
   it("refuse Eon mode by name", () => match(wrong({ configuration: { DepotOperationsForQuery: "ALL" } }), /Eon mode/));
   it("refuse a parameter that the package manages", () =>
-    match(wrong({ configuration: { EncryptSpreadComm: "" } }), /cannot be set, because this package manages TLS/));
+    ["EncryptSpreadComm", "ServerTLSConfig", "internodetlsconfig"].forEach((name) =>
+      match(wrong({ configuration: { [name]: "" } }), /cannot be set, because this package manages TLS/),
+    ));
   it("refuse a parameter name that contains SQL", () =>
     match(wrong({ configuration: { "a = 1; DROP": 1 } }), /must be the name of a configuration parameter/));
   it("refuse a version that is not a full release number", () =>
