@@ -34,6 +34,8 @@ folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT
  * A shell script that restores a backup from standard input, and writes its seqno to grastate.dat. The script prepares
  * the data in a temporary directory and renames that directory atomically. So the data is either complete or absent,
  * and existing data is never replaced.
+ *
+ * The script sets the owner itself, because some MariaDB releases read the data before the unit's own step does that.
  */
 const restoreScript = `new=${data}.new; trap 'rm -rf "$new"' EXIT; rm -rf "$new"; mkdir -m 700 "$new"
 base64 -d | gunzip | mbstream -x -C "$new"
@@ -41,7 +43,7 @@ mariadb-backup --prepare --target-dir="$new" >"$new/log" 2>&1 || { tail -n 3 "$n
 set -- "$new"/*_galera_info; position=$(cut -d ' ' -f 1 "$1")
 printf '# GALERA saved state\\nversion: 2.1\\nuuid:    %s\\nseqno:   %s\\nsafe_to_bootstrap: 0\\n' "\${position%:*}" "\${position##*:}" >"$new/grastate.dat"
 rm -f "$new"/{log,backup-my.cnf,*_galera_info*,xtrabackup_*,mariadb_backup_*}
-sync -f "$new"; mv -T "$new" ${data}
+chown -R mysql:mysql "$new"; sync -f "$new"; mv -T "$new" ${data}
 ${stateTransferFlushScriptPath}`;
 
 /**
