@@ -82,7 +82,7 @@ describe("draining the shards of a MongoDB cluster, on real guests", function ()
     ok(!(await cluster.up(withShards("db-2-1"), { configuration: shortWaits })).includes("restart"));
   });
 
-  it("moves views, and time series, capped and empty collections with 8.0, and fails no write", async () => {
+  it("moves views, and time series and capped collections with 8.0, and fails no write", async () => {
     await cluster.asClient(async (driver) => {
       const kinds = driver.db("kinds");
       await (await kinds.createCollection("series", { timeseries: { timeField: "at" } })).insertOne({ at: new Date() });
@@ -90,6 +90,7 @@ describe("draining the shards of a MongoDB cluster, on real guests", function ()
       await kinds.createCollection("view", { viewOn: "capped", pipeline: [] });
     });
     await cluster.up(withShards("db-2-1", "db-3-1"));
+    await cluster.admin({ addShardToZone: "db-3", zone: "old" });
     const { failed } = cluster.writes;
     await cluster.up(withShards("db-3-1"));
     equal(cluster.writes.failed, failed, cluster.writes.lastFailure);
