@@ -14,6 +14,7 @@ export const well: Told = {
   release: "debian 12",
   title: "Debian GNU/Linux 12 (bookworm)",
   architecture: "amd64",
+  flags: "fpu sse2 avx",
   state: "running",
   failed: "",
   resolver: "answers",

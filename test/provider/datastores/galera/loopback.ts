@@ -141,7 +141,8 @@ esac
       { mode: 0o755 },
     );
     // Provides what a member's unit and volume provide on a guest.
-    writeFileSync(join(own, "bin/settle"), "#!/bin/sh\n", { mode: 0o755 });
+    // These servers run as root, and the machine has no user `mysql`.
+    for (const stub of ["settle", "chown"]) writeFileSync(join(own, "bin", stub), "#!/bin/sh\n", { mode: 0o755 });
   }
 
   const shell = async (name: string, command: string, stdin = "") => {

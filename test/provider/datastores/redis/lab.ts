@@ -331,6 +331,7 @@ export class Lab {
    */
   guest(name: string): Guest {
     const run = async (command: string, stdin = ""): Promise<string> => {
+      if (command.startsWith("ls /run/datastores/staged/")) return "";
       if (!command.startsWith("python3 -c ") && command !== detectFirstAofRewriteScript(dataPath))
         throw new Error(`the lab has only servers, and no machine that runs ${command.slice(0, 60)}`);
       // A program that exits without reading its input breaks the pipe.
