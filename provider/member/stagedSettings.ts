@@ -16,6 +16,9 @@ const stagingDirectory = "/run/datastores/staged";
 /** Returns the path at which a configuration file waits for the restart. */
 export const stagedPathOf = (path: string): string => `${stagingDirectory}/${basename(path)}`;
 
+/** Returns the path at which a replaced configuration file is kept until the server has started without it. */
+export const previousPathOf = (path: string): string => `${path}.previous`;
+
 /** Returns a shell word for the path of a configuration file's newest version: the staged one, if there is one. */
 export const newestVersionShellWord = (path: string): string =>
   sh`"$(ls ${stagedPathOf(path)} 2>/dev/null || echo ${path})"`;
@@ -44,15 +47,15 @@ export async function writeConfigurationFile(
     return guest.write(staged, text, file);
   }
   const wrote = await guest.write(path, text, file);
-  if ((await findStagedFiles(guest, [path])).length === 0) return wrote;
-  await guest.run(sh`rm ${staged}`);
-  return true;
+  // A previous version from before this change must never be restored.
+  const obsolete = await findExisting(guest, wrote ? [staged, previousPathOf(path)] : [staged]);
+  if (obsolete.length > 0) await guest.run(sh`rm ${obsolete}`);
+  return wrote || obsolete.length > 0;
 }
 
-/** Returns those of the given files that have a staged version. */
-async function findStagedFiles(guest: Guest, files: string[]): Promise<string[]> {
-  const staged = (await guest.probe(sh`ls ${files.map(stagedPathOf)} 2>/dev/null || true`)).split("\n");
-  return files.filter((path) => staged.includes(stagedPathOf(path)));
+async function findExisting(guest: Guest, paths: string[]): Promise<string[]> {
+  const found = (await guest.probe(sh`ls ${paths} 2>/dev/null || true`)).split("\n");
+  return paths.filter((path) => found.includes(path));
 }
 
 /** How a datastore's restart installs staged files. */
@@ -101,16 +104,19 @@ export const withStagedSettings =
     await (await guest()).run(sh`rm -f ${installed.map(previousPathOf)}`);
   };
 
-const previousPathOf = (path: string): string => `${path}.previous`;
-
-/** Installs the staged versions of these files, keeps the versions that they replace, and returns their paths. */
+/**
+ * Installs the staged versions of these files, and keeps the versions that they replace. Returns the files with which
+ * the server has yet to start, including those that an earlier run installed before it failed.
+ */
 async function installStagedFiles(guest: Guest, files: string[]): Promise<string[]> {
-  const installed = await findStagedFiles(guest, files);
-  for (const path of installed)
-    await guest.run(sh`cp -p ${path} ${previousPathOf(path)}; cp -p ${stagedPathOf(path)} ${path}.new
-sync ${previousPathOf(path)} ${path}.new; mv ${path}.new ${path}; rm ${stagedPathOf(path)}`);
-  if (installed.some((path) => path.endsWith(".service"))) await guest.run("systemctl daemon-reload");
-  return installed;
+  const existing = await findExisting(guest, [...files.map(stagedPathOf), ...files.map(previousPathOf)]);
+  const staged = files.filter((path) => existing.includes(stagedPathOf(path)));
+  for (const path of staged)
+    await guest.run(sh`[ -e ${previousPathOf(path)} ] || cp -p ${path} ${previousPathOf(path)}
+cp -p ${stagedPathOf(path)} ${path}.new; sync ${previousPathOf(path)} ${path}.new
+mv ${path}.new ${path}; rm ${stagedPathOf(path)}`);
+  if (staged.some((path) => path.endsWith(".service"))) await guest.run("systemctl daemon-reload");
+  return files.filter((path) => staged.includes(path) || existing.includes(previousPathOf(path)));
 }
 
 /** Checks whether a unit has failed, or systemd is retrying its start. */
@@ -126,7 +132,7 @@ async function hasFailedToStart(guest: Guest, unit: string): Promise<boolean> {
 const restorePreviousFiles = (guest: Guest, unit: string, files: string[]): Promise<string> =>
   guest.run(
     [
-      ...files.map((path) => sh`mv ${previousPathOf(path)} ${path}`),
+      ...files.map((path) => sh`[ ! -e ${previousPathOf(path)} ] || mv ${previousPathOf(path)} ${path}`),
       sh`sync ${files}; systemctl daemon-reload; systemctl stop ${unit}; systemctl reset-failed ${unit} 2>/dev/null || true`,
     ].join("\n"),
   );

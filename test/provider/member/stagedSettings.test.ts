@@ -63,6 +63,16 @@ describe("a configuration file that needs a restart", () => {
     deepEqual(startedWith, ["new", "old"]);
   });
 
+  it("is replaced in the next run too, if the first one failed before the restart", async () => {
+    await rejects(restart(() => Promise.reject(new Error("refused"))));
+    unitState = "ActiveState=failed";
+    await rejects(
+      restart(() => Promise.reject(new Error("bad value"))),
+      /previous settings were restored/,
+    );
+    deepEqual(startedWith, ["old"]);
+  });
+
   it("stays if the step fails although the server runs", async () => {
     await rejects(
       restart(() => Promise.reject(new Error("timed out"))),

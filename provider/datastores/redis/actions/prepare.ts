@@ -8,7 +8,12 @@ import type { Guest } from "../../../guest/guest";
 import { excludeFromUnattendedUpgrades, excludeFromNeedrestart } from "../../../guest/packages";
 import { sh } from "../../../guest/shell";
 import { installDatabasePackages } from "../../../member/prepare";
-import { readNewestVersion, stagedPathOf, writeConfigurationFile } from "../../../member/stagedSettings";
+import {
+  previousPathOf,
+  readNewestVersion,
+  stagedPathOf,
+  writeConfigurationFile,
+} from "../../../member/stagedSettings";
 import { configureTuning } from "../../../member/tuning/service";
 import type { UpgradablePackages } from "../../../member/upgrade";
 import type { Step } from "../../../planning/step";
@@ -260,7 +265,8 @@ export const updateClientAclUser: ActionHandler = async (cluster, { name }) => {
       guest,
       runWriteCommands(guest, authority, [setUserCommand(["default", defaultUserAclRules(passwords, spec.options)])]),
     );
-  for (const file of [configFile, stagedPathOf(configFile)]) await rewriteClientAclUser(cluster, guest, file);
+  for (const file of [configFile, stagedPathOf(configFile), previousPathOf(configFile)])
+    await rewriteClientAclUser(cluster, guest, file);
 };
 
 /** Updates the clients' ACL user in one version of the configuration file, if that version exists. */

@@ -652,7 +652,7 @@ export function guests(
       const staged = self.files.get(stagedFile);
       if (command.startsWith(`ls ${stagedFile} `)) return staged === undefined ? "" : `${stagedFile}\n`;
       if (command.startsWith(`cat "$(ls ${stagedFile} `)) return staged ?? self.file;
-      if (command.startsWith("cat /etc/datastores/redis/server.conf")) return self.file;
+      if (/^cat \/etc\/datastores\/redis\/server\.conf( |$)/.test(command)) return self.file;
       const [, path] = /^(?:\[ -s \S+ \] && )?cat (\S+) 2>\/dev\/null \|\| true$/.exec(command) ?? [];
       if (path !== undefined) return self.files.get(path) ?? "";
       if (command.startsWith("timeout 10 openssl s_client ")) return "Verification: OK\n";
