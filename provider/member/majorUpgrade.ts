@@ -1,5 +1,4 @@
 import { aptGetCommand, buildAptFailureError, runAptScript } from "../guest/apt";
-import { addAptSource, type AptSource } from "../guest/aptSources";
 import { recordDataVersionScript } from "../guest/guard";
 import type { Guest } from "../guest/guest";
 import {
@@ -13,34 +12,9 @@ import { sh } from "../guest/shell";
 import type { Member } from "../planning/spec";
 import { vendorAndVersionOf } from "../planning/versions";
 import type { RunContext } from "./runContext";
-import { addConfiguredAptSource, withStartBlocked, type UpgradablePackages } from "./upgrade";
-import { matchesMajorVersion, refuseIfWrongMajorVersion } from "./versions";
-
-/** The packages of a database, and how to get those of one major version. */
-export interface VersionedPackages extends UpgradablePackages {
-  /** Pins apt to one major version of the packages. */
-  prefer(guest: Guest, version: string): Promise<unknown>;
-  /** Returns the vendor's repository of a major version. Omitted if the packages come from the distribution. */
-  repository?(guest: Guest, version: string | undefined): Promise<AptSource>;
-}
-
-/**
- * Makes apt offer one major version, or any if `version` is undefined. The source is the `packages` argument, or else
- * the image's own sources, or else the vendor's repository.
- */
-export async function selectPackageSource(
-  cluster: RunContext,
-  guest: Guest,
-  { server, prefer, repository }: VersionedPackages,
-  version: string | undefined,
-): Promise<void> {
-  const isConfigured = await addConfiguredAptSource(guest, cluster);
-  if (version !== undefined) await prefer(guest, version);
-  if (isConfigured || !repository) return;
-  const offered = (await guest.probe(sh`apt-cache madison ${server.name} | cut -d '|' -f 2`)).split(/\s+/);
-  if (!offered.some((each) => each !== "" && matchesMajorVersion({ version }, each)))
-    await addAptSource(guest, await repository(guest, version));
-}
+import { selectPackageSource, type VersionedPackages } from "./packageSource";
+import { withStartBlocked, type UpgradablePackages } from "./upgrade";
+import { refuseIfWrongMajorVersion } from "./versions";
 
 /** Returns the desired major version if the guest has another one installed. */
 export async function pendingMajorVersion(

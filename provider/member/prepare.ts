@@ -4,7 +4,8 @@ import { isUnitConfirmedStopped, readUnitState } from "../guest/unit";
 import { mountVolume } from "../guest/volume";
 import type { Member } from "../planning/spec";
 import type { RunContext } from "./runContext";
-import { installMajorVersion, selectPackageSource, type VersionedPackages } from "./majorUpgrade";
+import { installMajorVersion } from "./majorUpgrade";
+import { selectPackageSource, type VersionedPackages } from "./packageSource";
 import { downloadPendingUpgrade } from "./upgrade";
 import { matchesMajorVersion, refuseIfWrongMajorVersion, versionToInstall } from "./versions";
 

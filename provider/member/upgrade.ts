@@ -9,8 +9,8 @@ import {
   readInstalledVersion,
 } from "../guest/packages";
 import { sh } from "../guest/shell";
-import { addAptSource, type AptSource } from "../guest/aptSources";
 import type { Member } from "../planning/spec";
+import { addConfiguredAptSource, selectPackageSource, type VersionedPackages } from "./packageSource";
 import type { RunContext } from "./runContext";
 import { refuseIfWrongMajorVersion, type ServerPackage } from "./versions";
 
@@ -53,13 +53,6 @@ export function isPackageUpgradeApplied(
   return desired === undefined || upgraded === desired;
 }
 
-/** Adds the apt source from the `packages` option, if it is set. Returns whether it is. */
-export async function addConfiguredAptSource(guest: Guest, { spec }: RunContext): Promise<boolean> {
-  const { packages } = (spec.options ?? {}) as { packages?: AptSource };
-  if (packages) await addAptSource(guest, packages);
-  return packages !== undefined;
-}
-
 /**
  * A function that installs downloaded packages. It returns its error instead of throwing, because the server must be
  * started again either way.
@@ -74,12 +67,20 @@ type InstallUpgrade = () => Promise<Error | undefined>;
 export async function downloadPendingUpgrade(
   cluster: RunContext,
   member: Member,
-  packages: UpgradablePackages,
+  packages: UpgradablePackages | VersionedPackages,
 ): Promise<InstallUpgrade> {
   const desired = desiredUpgradeHash(cluster.spec.options);
   const guest = await cluster.guest(member.name);
   if (desired === undefined || (await readUpgradeMarker(guest)) === desired) return async () => undefined;
-  await addConfiguredAptSource(guest, cluster);
+  // A major upgrade that was reverted may have left apt with the other version's repository.
+  if ("prefer" in packages && packages.repository)
+    await selectPackageSource(
+      cluster,
+      guest,
+      packages,
+      parseMajorVersion(await readInstalledVersion(guest, packages.server.name)),
+    );
+  else await addConfiguredAptSource(guest, cluster);
   const names = (await guest.probe(listInstalledPackagesScript(packages.families))).split("\n").filter(Boolean);
   guest.log(`downloading the latest release of ${packages.server.title ?? packages.server.name}`);
   await downloadLatest(guest, names, packages.server);

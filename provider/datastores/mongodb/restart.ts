@@ -33,7 +33,7 @@ export const stagedRestart: StagedRestart<MongoDbContext> = {
 /** Restarts a member to apply its new settings, its new flavor or a package upgrade. */
 export const restartMember: ActionHandler = async (cluster, member, step) => {
   if (step.argument === "silent") return restartIfSilent(cluster, member, step);
-  const upgrade = await downloadPendingUpgrade(cluster, member, softwareForMember(cluster.spec.options, member.name));
+  const upgrade = await downloadPendingUpgrade(cluster, member, installationFor(cluster.spec.options, member.name));
   await stopSafely(cluster, member);
   const failure = await upgrade();
   if (step.do === "resize") await cluster.resize!(member);

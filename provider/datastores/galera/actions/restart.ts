@@ -8,7 +8,6 @@ import { runOneMemberAtATime, memoizePerStep } from "../../../member/stepCoordin
 import { downloadPendingUpgrade } from "../../../member/upgrade";
 import type { Step } from "../../../planning/step";
 import { memberNamesOf, type Member } from "../../../planning/spec";
-import { serverPackagesOf } from "../settings/configuration";
 import {
   waitUntilSynced,
   waitUntilMembershipMatches,
@@ -71,7 +70,7 @@ const stopAndStart: ActionHandler = async (cluster, member, step = { do: "restar
   // The unit may be from an older release, which does not record the options that the server starts with.
   await installSystemdStartChecks(guest);
   // Repairing an unresponsive server must not depend on a package repository, so a later restart upgrades it.
-  const upgrade = isSilent ? undefined : await downloadPendingUpgrade(cluster, member, serverPackagesOf(guest));
+  const upgrade = isSilent ? undefined : await downloadPendingUpgrade(cluster, member, installationFor(guest));
   await stopDatabase(cluster, member);
   const failure = await upgrade?.();
   if (step.do === "resize") await resizeStoppedServer(cluster, member);
