@@ -1,4 +1,4 @@
-import { match } from "node:assert/strict";
+import { match, rejects } from "node:assert/strict";
 import { Client } from "../harness/redis/client";
 import { Cluster } from "./cluster";
 
@@ -16,6 +16,9 @@ describe("Redis's steps on real servers", function () {
     const client = new Client(cluster.access);
     await cluster.write(client, (ids) => client.missing(ids));
   });
+
+  it("refuses to set the data of a running member aside", () =>
+    rejects(cluster.setAside("db-1-1"), /while its database is running/));
 
   it("adds a shard and a replica", async () =>
     match(await cluster.up([...primaries, "db-1-2", "db-4-1"]), /join db-1-2 db-4-1; move /));
