@@ -8,8 +8,8 @@ import { withMemberLease } from "./memberLease";
 import { findClusterOfMember, membersIncludingRemovals } from "./stack";
 
 /**
- * Renames the data directory of a stopped member. The next run treats the member like one that has lost its volume, with
- * all the checks that apply to such a member. Returns the message for the user.
+ * Renames the data directory of a stopped member. The next run treats the member like one that has lost its volume,
+ * with all the checks that apply to such a member. Returns the message for the user.
  */
 export function setDataAside(clusters: Outputs[], name: string, log: (line: string) => void): Promise<string> {
   const state = findClusterOfMember(clusters, name);

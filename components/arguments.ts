@@ -108,8 +108,8 @@ export interface BastionArgs {
    */
   passphrase?: pulumi.Input<string>;
   /**
-   * Whether to log in to the bastion with the keys of the ssh-agent that `SSH_AUTH_SOCK` names. No key of the bastion is
-   * then stored in Pulumi's state. The agent is not forwarded.
+   * Whether to log in to the bastion with the keys of the ssh-agent that `SSH_AUTH_SOCK` names. No key of the bastion
+   * is then stored in Pulumi's state. The agent is not forwarded.
    *
    * @default `false`
    */
@@ -256,23 +256,23 @@ export interface BasicClusterArgs {
    */
   flavor: pulumi.Input<string>;
   /**
-   * Glance image, by name or id. Use a Debian 12 cloud image, or Debian 13 for Valkey, MariaDB 11.8 and Redis 8.0. Ubuntu
-   * 24.04 is untested and accepted with a warning. Changing the image rebuilds the servers one at a time; their data
-   * volumes are kept. A server that already has the image is not rebuilt.
+   * Glance image, by name or id. Use a Debian 12 cloud image, or Debian 13 for Valkey, MariaDB 11.8 and Redis 8.0.
+   * Ubuntu 24.04 is untested and accepted with a warning. Changing the image rebuilds the servers one at a time; their
+   * data volumes are kept. A server that already has the image is not rebuilt.
    */
   image: pulumi.Input<string>;
   /** Network of the members, by name or id. It cannot change after the cluster is created. */
   network: pulumi.Input<string>;
   /**
-   * IPv4 subnet of `network` in which the members get their addresses, by name or id. Members keep their addresses, so an
-   * existing cluster accepts only the subnet that its members are in.
+   * IPv4 subnet of `network` in which the members get their addresses, by name or id. Members keep their addresses, so
+   * an existing cluster accepts only the subnet that its members are in.
    *
    * @default Neutron chooses a subnet for each member.
    */
   subnet?: pulumi.Input<string>;
   /**
-   * Makes the servers boot from a Cinder volume instead of the flavor's disk. After a change, an existing member gets the
-   * new root volume only when you list it in `replace`.
+   * Makes the servers boot from a Cinder volume instead of the flavor's disk. After a change, an existing member gets
+   * the new root volume only when you list it in `replace`.
    *
    * @default A root volume is used only if the flavor has no disk.
    */

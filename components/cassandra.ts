@@ -46,8 +46,8 @@ export interface CassandraClusterArgs extends ClusterArgs {
    */
   heap?: pulumi.Input<string>;
   /**
-   * Keyspaces and tables, such as `"reaper_db"` or `"shop.sessions"`, whose `gc_grace_seconds` do not keep a member from
-   * starting after a longer downtime. Deleted rows can return in them. A change needs no restart.
+   * Keyspaces and tables, such as `"reaper_db"` or `"shop.sessions"`, whose `gc_grace_seconds` do not keep a member
+   * from starting after a longer downtime. Deleted rows can return in them. A change needs no restart.
    *
    * @default `[]`
    */
@@ -179,8 +179,8 @@ export class CassandraCluster extends pulumi.ComponentResource {
 }
 
 /**
- * Returns the racks, in the order in which members are assigned to them. Each availability zone is a rack. The values of
- * Outputs are not known yet, so each distinct Output counts as one rack.
+ * Returns the racks, in the order in which members are assigned to them. Each availability zone is a rack. The values
+ * of Outputs are not known yet, so each distinct Output counts as one rack.
  */
 const racksOf = ({ availabilityZones = ["rack1"] }: ClusterArgs): pulumi.Input<string>[] => availabilityZones;
 

@@ -30,8 +30,8 @@ export interface MongoDbReplicaSetArgs extends ClusterArgs {
    */
   version?: pulumi.Input<string>;
   /**
-   * Options of `mongod.conf` in dotted form: `{ "net.maxIncomingConnections": 500 }`. A change restarts the members, one
-   * at a time. Settings that the package manages are refused.
+   * Options of `mongod.conf` in dotted form: `{ "net.maxIncomingConnections": 500 }`. A change restarts the members,
+   * one at a time. Settings that the package manages are refused.
    *
    * @default `{}`
    */
@@ -45,8 +45,8 @@ export interface MongoDbReplicaSetArgs extends ClusterArgs {
    */
   password?: pulumi.Input<string>;
   /**
-   * The member to recover from when the replica set has lost the majority of its voting members. Copy the value from the
-   * error that `pulumi up` prints. It has no effect once the replica set has a primary.
+   * The member to recover from when the replica set has lost the majority of its voting members. Copy the value from
+   * the error that `pulumi up` prints. It has no effect once the replica set has a primary.
    *
    * @default Not set.
    */

@@ -24,8 +24,8 @@ const persistentMaxAgeSeconds = 300;
 /** Extra time to wait for a command after its timeout, before the connection to the guest is destroyed. */
 const graceSeconds = 30;
 /**
- * OpenSSH allows 10 sessions on one connection (`MaxSessions`). The rest are left for the lease, for persistent commands
- * and for streams.
+ * OpenSSH allows 10 sessions on one connection (`MaxSessions`). The rest are left for the lease, for persistent
+ * commands and for streams.
  */
 const maxConcurrentCommands = 5;
 

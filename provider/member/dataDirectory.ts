@@ -22,7 +22,8 @@ export async function measureDiskUsage(
 }
 
 /**
- * Renames the data directory of a stopped member, so that the member can join its cluster without data. Also deletes `stateFiles`, the files outside that directory that describe the old data.
+ * Renames the data directory of a stopped member, so that the member can join its cluster without data. Also deletes
+ * `stateFiles`, the files outside that directory that describe the old data.
  */
 export async function moveOldDataAside(
   cluster: RunContext,

@@ -8,8 +8,8 @@ const four = [...three, "events-4"];
 const ballast = 1000;
 const slow = { stream_throughput_outbound: "1MiB/s", entire_sstable_stream_throughput_outbound: "1MiB/s" };
 
-// events-1 and events-4 share a rack, so the ballast moves between these two. The keyspace `single` has one copy of each
-// row: its streams to and from the other racks end at once, and no other member hides a row that was left out.
+// events-1 and events-4 share a rack, so the ballast moves between these two. The keyspace `single` has one copy of
+// each row: its streams to and from the other racks end at once, and no other member hides a row that was left out.
 describe("a Cassandra cluster whose streams break in the middle, on real guests", function () {
   const fixture = new CassandraFixture(this);
   let singles = 0;

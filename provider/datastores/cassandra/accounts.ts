@@ -127,7 +127,9 @@ export async function waitForSuperuserLogin(
   return account!;
 }
 
-/** Throws if a ring of one member wants several replicas of its roles, so that it can neither log anyone in nor grow. */
+/**
+ * Throws if a ring of one member wants several replicas of its roles, so that it can neither log anyone in nor grow.
+ */
 async function refuseIfNoLoginIsPossible(guest: Guest): Promise<void> {
   const { ring, copies } = await requireClusterInfo(guest);
   if (Object.keys(ring).length > 1 || (copies.system_auth ?? 1) < 2) return;

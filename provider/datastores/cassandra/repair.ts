@@ -32,8 +32,8 @@ export const parseTokenRanges = (output: string): TokenRange[] =>
   );
 
 /**
- * Groups the ranges that a lost member had by the member that repairs them, which must be one of their replicas. A range
- * with one remaining replica has nothing to be compared with.
+ * Groups the ranges that a lost member had by the member that repairs them, which must be one of their replicas. A
+ * range with one remaining replica has nothing to be compared with.
  */
 export function batchRangesToRepair(
   ranges: TokenRange[],

@@ -15,7 +15,9 @@ export const seedsForMember = <Member extends { name: string }>(
   hasData: boolean,
 ): Member[] => selectSeeds(members).filter((seed) => hasData || seed.name !== name);
 
-/** The highest replication factor that this package gives the system keyspaces. A higher one is an operator's choice. */
+/**
+ * The highest replication factor that this package gives the system keyspaces. A higher one is an operator's choice.
+ */
 export const maxAuthReplicationFactor = 3;
 
 /**

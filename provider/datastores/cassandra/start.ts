@@ -45,8 +45,9 @@ export async function markMemberAsJoined(cluster: CassandraContext, member: Memb
 }
 
 /**
- * The settings that the first start of a new ring leaves out. That start creates `system_auth` with `default_keyspace_rf`
- * replicas, and with more than one, no login would reach a quorum. The guardrails must not exceed that setting.
+ * The settings that the first start of a new ring leaves out. That start creates `system_auth` with
+ * `default_keyspace_rf` replicas, and with more than one, no login would reach a quorum. The guardrails must not exceed
+ * that setting.
  */
 const needsSeveralMembers = /^(default_keyspace_rf|minimum_replication_factor_(warn|fail)_threshold)$/;
 

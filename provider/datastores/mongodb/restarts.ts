@@ -31,8 +31,9 @@ export const planBalancerPauseOrResume = <Action extends "pause" | "resume">(
   );
 
 /**
- * Plans a rolling restart of the members that need a restart, a resize, a rebuild or an upgrade. The config servers go first, then
- * the shards, then the routers. Up to `maxParallelShards` shards restart at once. The balancer is paused throughout.
+ * Plans a rolling restart of the members that need a restart, a resize, a rebuild or an upgrade. The config servers go
+ * first, then the shards, then the routers. Up to `maxParallelShards` shards restart at once. The balancer is paused
+ * throughout.
  */
 export function planRollingRestart(cluster: RestartContext, maxParallelShards: number): Step<RestartAction>[] {
   const { desired, staying, sets, sharding } = cluster;

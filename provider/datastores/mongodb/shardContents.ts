@@ -61,8 +61,8 @@ export async function listDatabaseSizes(member: Guest): Promise<{ name: string; 
 const collectionsPerRequest = 200;
 
 /**
- * Returns the users' unsharded collections in these databases whose data are on a shard. `primary` is the shard's primary
- * member. A database's primary shard also lists the collections that are elsewhere, as empty ones.
+ * Returns the users' unsharded collections in these databases whose data are on a shard. `primary` is the shard's
+ * primary member. A database's primary shard also lists the collections that are elsewhere, as empty ones.
  */
 export async function listUnshardedCollections(
   router: Guest,

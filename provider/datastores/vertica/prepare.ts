@@ -71,8 +71,8 @@ export const fetchVerticaPackage: ActionHandler = async (cluster, { name }) => {
 };
 
 /**
- * Installs what Vertica expects on a host: `dialog`, the locale en_US.UTF-8, and chrony unless ntpd is there. A container
- * has its host's clock, and gets no time daemon.
+ * Installs what Vertica expects on a host: `dialog`, the locale en_US.UTF-8, and chrony unless ntpd is there. A
+ * container has its host's clock, and gets no time daemon.
  */
 async function installPrerequisites(guest: Guest): Promise<void> {
   const timeDaemon = await guest.probe("[ -e /run/systemd/container ] || command -v ntpd >/dev/null || echo chrony");

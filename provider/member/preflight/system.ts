@@ -28,7 +28,9 @@ export const checkTestedPlatform: PreflightCheck = ({ sight: { apt, release, tit
   };
 };
 
-/** Checks that the processor can run the server. A cloud may hide features so that servers can migrate between hosts. */
+/**
+ * Checks that the processor can run the server. A cloud may hide features so that servers can migrate between hosts.
+ */
 export const checkProcessor: PreflightCheck = ({ sight: { architecture = "", processorFlags }, needs }) => {
   const feature = needs.processor?.[architecture];
   if (!feature || !processorFlags || processorFlags.includes(feature.flag)) return undefined;

@@ -13,7 +13,9 @@ async function madePackages(version: Major): Promise<{ source: string; key: stri
   return { source: `deb ${source}`, key };
 }
 
-/** MongoDB's own repository. Guests reach it through the devcloud's cache, which speaks no HTTPS: apt checks signatures. */
+/**
+ * MongoDB's own repository. Guests reach it through the devcloud's cache, which speaks no HTTPS: apt checks signatures.
+ */
 async function ownPackages(version: Major): Promise<{ source: string; key: string }> {
   const { source, key } = vendors.mongodb.repository(version);
   const answer = await fetch(key!);

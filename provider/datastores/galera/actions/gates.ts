@@ -38,8 +38,9 @@ export const waitOptionsWhileDiskIsBusy = (guest: GaleraGuest): WaitOptions => (
 });
 
 /**
- * Measures a member's state transfer, or else the I/O on its volume, as a sign that its start is making progress. Returns no measurements once the
- * member serves clients, because client I/O never ends and would extend the wait forever.
+ * Measures a member's state transfer, or else the I/O on its volume, as a sign that its start is making progress.
+ * Returns no measurements once the member serves clients, because client I/O never ends and would extend the wait
+ * forever.
  */
 const trafficUntilServing = async (guest: GaleraGuest): Promise<ProgressCounters> => {
   const view = await wsrepStatusOf(guest);

@@ -11,8 +11,9 @@ function patchNumber(packageVersion: string, major: string): number | undefined 
 }
 
 /**
- * Throws if a Percona 8.4 release cannot join the running 8.0 members. 8.0.41 changed the replication protocol, which 8.4
- * has only from 8.4.4. Call this before that release opens the member's data, because it then cannot go back to 8.0.
+ * Throws if a Percona 8.4 release cannot join the running 8.0 members. 8.0.41 changed the replication protocol, which
+ * 8.4 has only from 8.4.4. Call this before that release opens the member's data, because it then cannot go back to
+ * 8.0.
  */
 export async function refuseIncompatibleRelease(
   cluster: GaleraContext,

@@ -12,8 +12,8 @@ interface UnitScript {
  * systemd's environment. It wraps Percona's own recovery script, and skips it on a member without data, where it would
  * fail.
  *
- * It first deletes the partial copy that an interrupted state transfer has left, because Percona's transfer script exits
- * if that directory exists. Percona's own unit empties the whole data directory instead.
+ * It first deletes the partial copy that an interrupted state transfer has left, because Percona's transfer script
+ * exits if that directory exists. Percona's own unit empties the whole data directory instead.
  */
 const startPositionScript: UnitScript = {
   path: "/usr/local/lib/datastores/note-position",
