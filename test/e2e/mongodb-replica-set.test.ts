@@ -15,7 +15,7 @@ describe("a MongoDB replica set, end to end", function () {
       adds: named(4, 5),
       killAfter: "join",
     },
-    shrink: { config: { members: 3 }, preview: /leave catalog-rs-4; leave catalog-rs-5/ },
+    shrink: { config: { members: 3 }, preview: /(leave catalog-rs-[45]; ){2}verify/ },
     lost: "catalog-rs-1",
     setting: {
       config: { configuration: JSON.stringify({ "net.maxIncomingConnections": 500 }) },
