@@ -41,10 +41,10 @@ export async function warnOfMissingComponents(guest: GaleraGuest, options: strin
 const invalidBooleanWarning = /was not recognized\. Set to OFF\.$/;
 /**
  * Warnings that are not caused by the user's settings, and are therefore not logged. A warning about open files is
- * relevant only if the server has lowered `max_connections`.
+ * relevant only if the server has lowered `max_connections`. A server that only validates options loads no component.
  */
 const irrelevantWarnings =
-  /^Could not increase number of max_open_files|^Changed limits: max_open_files: \d+ +(max_connections: (\d+) \(was \2\)|\(requested)|mysql\.plugin table|'(binlog_format|wsrep_slave_threads)' is deprecated/;
+  /^Could not increase number of max_open_files|^Changed limits: max_open_files: \d+ +(max_connections: (\d+) \(was \2\)|\(requested)|^unknown variable 'loose_\w+\.|mysql\.plugin table|'(binlog_format|wsrep_slave_threads)' is deprecated/;
 
 /**
  * Parses the server's output about its options, which has lines such as
