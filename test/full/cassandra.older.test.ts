@@ -27,11 +27,11 @@ describe("faults of a Cassandra 4.1 cluster, on real guests", function () {
       async () => /Sending \d+ files/.test(await cluster.runOn(name, "nodetool netstats || true")),
       400,
     );
+    await breakStreams(name);
     await cluster.runOn(
       name,
       "nodetool setstreamthroughput 0; nodetool setstreamthroughput --entire-sstable-throughput 0",
     );
-    await breakStreams(name);
     await rejects(run, message);
   }
   const throttle = (name: string) =>
