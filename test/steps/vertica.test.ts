@@ -33,6 +33,7 @@ describe("Vertica's steps on its stand-in", function () {
     addGuestFiles({ "/etc/systemd/system/verticad.service.d/test.conf": "[Service]\nExecStartPre=/bin/false\n" });
     match(await cluster.up(numbered(2)), /join db-2; .*rebalance /);
     match(cluster.log, /warning: verticad\.service did not start.*its journal ends with/);
+    await cluster.runOn("db-2", "rm /etc/systemd/system/verticad.service.d/test.conf; systemctl daemon-reload");
     client.access = access();
   });
 
