@@ -54,7 +54,12 @@ describe("faults of a Cassandra 4.1 cluster, on real guests", function () {
   it("reports a join whose stream breaks, and completes it in the next run", async () => {
     await throttle("db-1");
     await upWithBrokenStream(two, "db-1", /db-2 could not join, because a stream failed/);
+    // A retry within the other members' quarantine of db-2 would miss the writes of some seconds.
     match(await cluster.up(two), /join db-2/);
+    match(
+      await cluster.runOn("db-1", "cat /var/log/cassandra/*.log; journalctl -u cassandra"),
+      /FatClient .* removing from gossip/,
+    );
   });
 
   it("reports a decommission whose stream breaks, and completes it in the next run", async () => {

@@ -5,7 +5,7 @@ import { sh } from "../../guest/shell";
 import { isUnitConfirmedStopped, readUnitState } from "../../guest/unit";
 import { allMemberNames } from "../../member/runContext";
 import { refuseIfVersionDiffersFromCluster } from "../../member/versions";
-import { serverPackage } from "./configuration";
+import { dataPath, serverPackage } from "./configuration";
 import { waitForHealthyRing, throwIfServerExited, findServingMembers } from "./gates";
 import { readRing } from "./nodetool";
 import { cleanupNeededFlagFile } from "./observe";
@@ -61,6 +61,7 @@ export const joinRing: ActionHandler = async (cluster, member, step) => {
   if (!isLost) for (const name of others) await (await cluster.guest(name)).run(sh`touch ${cleanupNeededFlagFile}`);
   if ((await readOperationMode(guest)) === "JOINING_FAILED") await drainAndStop(guest);
   if (isUnitConfirmedStopped(await readUnitState(guest, systemdUnitName))) {
+    await waitUntilEarlierAttemptIsForgotten(guest);
     await writeAndApplySettings(cluster, member);
     const placementOptions = isLost
       ? [`-Dcassandra.replace_address_first_boot=${member.address}`]
@@ -77,6 +78,31 @@ export const joinRing: ActionHandler = async (cluster, member, step) => {
   await openClosedPort(guest);
   await markMemberAsJoined(cluster, member);
 };
+
+/**
+ * The other members drop a joining member from gossip after 30 seconds of silence, and then ignore it for 60 seconds
+ * (`Gossiper.QUARANTINE_DELAY`). A few more seconds allow for their periodic checks.
+ */
+const quarantineSeconds = 100;
+
+/**
+ * Waits until the other members no longer ignore a member whose earlier attempt to join has ended. While they do, the
+ * member can still stream its data, but they do not send it new writes. Those writes would be lost.
+ */
+async function waitUntilEarlierAttemptIsForgotten(guest: Guest): Promise<void> {
+  // The time of the stop is 0 if the server has not run since the boot.
+  const printSecondsSinceStop = sh`[ -n "$(ls -A ${dataPath}/data 2>/dev/null)" ] || { echo ${quarantineSeconds}; exit; }
+stopped=$(systemctl show -P InactiveEnterTimestampMonotonic ${systemdUnitName})
+python3 -c 'import sys, time; print(int(time.monotonic() - int(sys.argv[1]) / 1e6))' "$stopped"`;
+  await waitUntil(
+    `the other members to forget the last attempt of ${guest.name} to join`,
+    { seconds: 2 * quarantineSeconds, log: guest.log },
+    async () => {
+      const remaining = quarantineSeconds - Number(await guest.probe(printSecondsSinceStop));
+      return remaining <= 0 || `${remaining} s remain`;
+    },
+  );
+}
 
 /**
  * Waits until a joining server has received all its data. The wait times out only if streaming stalls. Throws if a
