@@ -88,6 +88,23 @@ export function writeConfiguration(etc: string, clouds: string, network: Network
     writeFileSync(file, stringify({ clouds: entries }), { mode: 0o600 });
 }
 
+/** The address of an S3 API, and a key pair for it. */
+export interface S3Access {
+  endpoint: string;
+  accessKey: string;
+  secretKey: string;
+}
+
+/** Returns two key pairs for the same account of Swift's S3 API. */
+export function s3KeysOf(etc: string, { api }: NetworkLayout): [S3Access, S3Access] {
+  const { member } = loadOrCreateSecrets(join(etc, "secrets.json"));
+  const endpoint = `${api}:8080`;
+  return [
+    { endpoint, accessKey: "devcloud:first", secretKey: `${member}1` },
+    { endpoint, accessKey: "devcloud:second", secretKey: `${member}2` },
+  ];
+}
+
 /** Returns a clouds.yaml entry. Each user has a project of the same name. */
 const cloudEntry = (api: string, user: string, password: string) => ({
   region_name: "RegionOne",

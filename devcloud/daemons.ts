@@ -206,6 +206,7 @@ export function controlPlaneDaemons({ inside, api, gateway }: NetworkLayout): Da
       needs: ["mariadb", "rabbitmq"],
       ready: waitForServiceScript("cinder", "services.binary = 'cinder-volume'"),
     },
+    ...swiftDaemons(inside),
     {
       name: "dns",
       // Resolves server names and rejects all other names immediately. A guest that waits for DNS timeouts takes
@@ -214,6 +215,24 @@ export function controlPlaneDaemons({ inside, api, gateway }: NetworkLayout): Da
       needs: ["gateway"],
     },
   ];
+}
+
+/** Returns Swift's three storage servers, and the proxy that serves its own API and the S3 API. */
+function swiftDaemons(address: string): Daemon[] {
+  const commandOf = (kind: string) => `swift-${kind}-server ${etc}/swift-${kind}.conf --verbose`;
+  const servers = ["object", "container", "account"].map((kind, index) => ({
+    name: `swift-${kind}`,
+    command: commandOf(kind),
+    needs: ["swift-rings"],
+    ready: waitForPortScript("127.0.0.1", 6200 + index),
+  }));
+  const proxy = {
+    name: "swift-proxy",
+    command: commandOf("proxy"),
+    needs: ["memcached", ...servers.map(({ name }) => name)],
+    ready: `until curl -sf -o /dev/null ${address}:8080/info; do sleep 0.5; done`,
+  };
+  return [...servers, proxy];
 }
 
 /** Returns the setup jobs: shell scripts, and the steps of `seed.py`, which uses the OpenStack SDK. */
@@ -228,5 +247,6 @@ export const setupJobs = ({ api }: NetworkLayout): Job[] => [
   },
   { name: "zones", run: seedCommand("zones"), needs: ["nova-api", "nova-compute"], once: true },
   { name: "pools", run: seedCommand("pools"), needs: ["users", "cinder-api", "cinder-scheduler", "cinder-volume"] },
+  { name: "swift-rings", run: "python3 /opt/devcloud/openstack/swift-rings.py", needs: [] },
   { name: "gateway", run: "bash /opt/devcloud/container/gateway.sh", needs: ["cloud"] },
 ];

@@ -7,7 +7,7 @@ import { type Major, mongoDbRepository } from "../tools/mongodb";
 import type { Progress } from "../tools/progress";
 import type { Repository } from "../tools/repository";
 import { BareGuests, bareImage } from "./bare";
-import { writeConfiguration } from "./configuration";
+import { s3KeysOf, writeConfiguration, type S3Access } from "./configuration";
 import { type Container, exec as execIn, findRunningContainer, startContainer, stopContainer } from "./container";
 import { initializeDatabases } from "./databases";
 import * as faults from "./faults";
@@ -101,6 +101,13 @@ export async function logFileOf(name: string): Promise<string> {
 
 /** Returns the address at which guests reach this machine. */
 export const hostAddress = (): string => requireRunningContainer().place.host;
+
+/** Starts Swift unless it is running, and returns two key pairs for its S3 API. It needs no other OpenStack service. */
+export async function objectStore(progress: Progress): Promise<[S3Access, S3Access]> {
+  const container = requireRunningContainer();
+  await startAll(container, true, progress, ["swift-proxy"]);
+  return s3KeysOf(join(folder, "etc"), container.place);
+}
 
 /** Adds files, by path, to the root disk of every guest that is created or rebuilt from now on. */
 export function addGuestFiles(files: Record<string, string>): void {

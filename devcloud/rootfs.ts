@@ -36,6 +36,7 @@ const controlPlane: RootfsSpec = {
       "kmod",
     ],
     ...["cinder-api", "cinder-scheduler", "cinder-volume"],
+    ...["swift-proxy", "swift-account", "swift-container", "swift-object"],
     ...["python3-openstackclient", "python3-pymysql", "python3-memcache", "curl"],
     ...["apt-cacher-ng", "dnsmasq-base", "openssh-client", "procps"],
   ],

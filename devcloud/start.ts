@@ -6,9 +6,14 @@ import { startDaemon } from "./supervisor";
 /**
  * Starts every daemon and runs every job, each as soon as its dependencies are ready. Daemons that are already running
  * only get a readiness check. If `isSeeded` is true, one-time jobs are skipped, because the state folder has their
- * results.
+ * results. With `only`, just the named daemons and their dependencies start.
  */
-export async function startAll(container: Container, isSeeded: boolean, progress: Progress): Promise<void> {
+export async function startAll(
+  container: Container,
+  isSeeded: boolean,
+  progress: Progress,
+  only?: string[],
+): Promise<void> {
   const startedTasks = new Map<string, Promise<void>>();
   const tasks: readonly (Daemon | Job)[] = [...controlPlaneDaemons(container.place), ...setupJobs(container.place)];
   const ensureReady = (name: string): Promise<void> => {
@@ -24,7 +29,7 @@ export async function startAll(container: Container, isSeeded: boolean, progress
     await ("run" in task ? runJob(container, task, isSeeded) : startAndWait(container, task));
     progress(`${task.name} ${((Date.now() - start) / 1000).toFixed(1)} s`);
   };
-  await Promise.all(tasks.map(({ name }) => ensureReady(name)));
+  await Promise.all((only ?? tasks.map(({ name }) => name)).map(ensureReady));
 }
 
 async function startAndWait(container: Container, daemon: Daemon): Promise<void> {

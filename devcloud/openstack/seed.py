@@ -17,6 +17,7 @@ SERVICES = (
     ('network', 'neutron', ':9696'),
     ('volumev3', 'cinderv3', ':8776/v3/%(project_id)s'),
     ('block-storage', 'cinder', ':8776/v3/%(project_id)s'),
+    ('object-store', 'swift', ':8080/v1/AUTH_%(project_id)s'),
 )
 FLAVORS = (('m1.tiny', 1, 512, 1), ('m1.small', 1, 2048, 10), ('m1.medium', 2, 4096, 20),
            ('d1.small', 1, 2048, 0), ('d1.medium', 2, 4096, 0))
@@ -35,9 +36,8 @@ def users(cloud):
             identity.assign_project_role_to_user(project, made, roles[role])
 
     service = identity.create_project(name='service', domain_id='default')
-    for _, name, _ in SERVICES[:4]:
+    for name in ('glance', 'placement', 'nova', 'neutron', 'cinder', 'swift'):
         user(name, service, SECRETS['service'], 'admin', 'service')
-    user('cinder', service, SECRETS['service'], 'admin', 'service')
     for name in ('devcloud', 'other'):
         user(name, identity.create_project(name=name, domain_id='default'), SECRETS['member'], 'member', 'reader')
 
