@@ -1,0 +1,38 @@
+"""A member's view of its cluster's backups: its settings, its store and its database."""
+
+import time
+from pathlib import Path
+
+import catalog
+import files
+from catalog import Catalog
+from database import Database
+from files import Json
+from logs import Archive, parse_log_name
+from store import Store
+from times import name_of, time_of
+
+
+def load_archive(store: Store, records: Catalog) -> Archive:
+    """Lists the logs. A heartbeat is written after its logs, so `records` must have been loaded before."""
+    return Archive([parse_log_name(name) for name in store.names("records:logs")], records.heartbeats)
+
+
+def request_backup(store: Store, records: Catalog, reason: str, skip: list[str] | None = None) -> str:
+    """Asks the members for a backup, and returns its name. The members in `skip` are the last to be asked."""
+    taken = [*records.below("requests"), *records.below("backups")]
+    name = name_of(max([time.time(), *(time_of(each) + 1 for each in taken)]))
+    catalog.put(store, f"requests/{name}", {"reason": reason, "skip": skip or []})
+    return name
+
+
+class Agent:
+    def __init__(self) -> None:
+        self.settings: Json = files.read_json(files.SETTINGS / "settings.json")
+        self.member: str = self.settings["member"]
+        self.part: str = next(part for part, members in self.settings["parts"].items() if self.member in members)
+        self.store = Store(self.settings["to"], self.settings["folder"], self.settings["key"])
+        self.database = Database(self.settings)
+
+    def load_catalog(self, mirror: Path | None = None) -> Catalog:
+        return catalog.load(self.store, mirror or Path(self.store.private.name, "catalog"))

@@ -1,0 +1,81 @@
+"""A buffer between a database's backup tool and the upload, so that a slow store never holds the database up."""
+
+import collections
+import threading
+import time
+from pathlib import Path
+from typing import IO, Callable
+
+import files
+
+CHUNK_BYTES = 2**20
+CHUNKS_IN_MEMORY = 32
+# After this many seconds without progress of the upload, the tool no longer waits for it.
+PATIENCE_SECONDS = 0.5
+
+
+class Spool:
+    """
+    Passes chunks to `output` in order. The producer normally runs at the pace of the upload. It runs ahead, into files
+    on the volume, while the upload stalls or while `is_urgent` says that the producer holds a lock.
+    """
+
+    def __init__(self, output: IO[bytes], folder: Path, is_urgent: Callable[[], bool]) -> None:
+        self.output, self.folder, self.is_urgent = output, folder, is_urgent
+        self.queue: collections.deque[bytes | Path | None] = collections.deque()
+        self.changed = threading.Condition()
+        self.count = self.in_memory = self.sent = self.sent_at_last_put = 0
+        self.sent_at = time.monotonic()
+        self.error: OSError | None = None
+        self.thread = threading.Thread(target=self.send, daemon=True)
+        self.thread.start()
+
+    def put(self, chunk: bytes) -> None:
+        with self.changed:
+            if len(self.queue) >= CHUNKS_IN_MEMORY and not self.is_urgent():
+                patience = self.sent_at + PATIENCE_SECONDS - time.monotonic()
+                self.changed.wait_for(lambda: self.sent > self.sent_at_last_put, max(0, patience))
+            if self.error:
+                raise self.error
+            self.sent_at_last_put = self.sent
+            self.count += 1
+            self.queue.append(self.keep(chunk))
+            self.changed.notify_all()
+
+    def keep(self, chunk: bytes) -> bytes | Path:
+        if self.in_memory <= CHUNKS_IN_MEMORY:
+            self.in_memory += 1
+            return chunk
+        files.require_room(len(chunk), "to buffer the backup while the store is slow")
+        path = files.make_folder(self.folder) / str(self.count)
+        path.write_bytes(chunk)
+        return path
+
+    def finish(self) -> None:
+        """Waits until all chunks are sent. It does not close the output."""
+        with self.changed:
+            self.queue.append(None)
+            self.changed.notify_all()
+        self.thread.join()
+        if self.error:
+            raise self.error
+
+    def send(self) -> None:
+        while True:
+            with self.changed:
+                self.changed.wait_for(lambda: self.queue)
+                item = self.queue.popleft()
+            if item is None:
+                return
+            try:
+                self.output.write(item if isinstance(item, bytes) else item.read_bytes())
+                self.output.flush()
+                if isinstance(item, Path):
+                    item.unlink()
+            except OSError as error:
+                self.error = error
+                return
+            with self.changed:
+                self.in_memory -= isinstance(item, bytes)
+                self.sent, self.sent_at = self.sent + 1, time.monotonic()
+                self.changed.notify_all()

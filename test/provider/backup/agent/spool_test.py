@@ -1,0 +1,57 @@
+import io
+import tempfile
+import threading
+import time
+import unittest
+from pathlib import Path
+from unittest import mock
+
+import spool
+from errors import NoRoom
+
+CHUNKS = [bytes([number]) * 10 for number in range(100)]
+
+
+class Upload(io.BytesIO):
+    def __init__(self, seconds=0):
+        super().__init__()
+        self.seconds, self.may_go_on = seconds, threading.Event()
+
+    def write(self, chunk):
+        self.may_go_on.wait(10)
+        time.sleep(self.seconds)
+        return super().write(chunk)
+
+
+class Spool(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.spare = self.enterContext(mock.patch("files.spare_bytes", return_value=2**30))
+
+    def fill(self, upload, is_urgent=False):
+        buffer = spool.Spool(upload, self.folder, lambda: is_urgent)
+        for chunk in CHUNKS:
+            buffer.put(chunk)
+        on_disk = len(list(self.folder.iterdir()))
+        upload.may_go_on.set()
+        buffer.finish()
+        self.assertEqual(upload.getvalue(), b"".join(CHUNKS))
+        self.assertEqual(list(self.folder.iterdir()), [])
+        return on_disk
+
+    def test_the_producer_keeps_the_pace_of_a_steady_upload(self):
+        upload = Upload(0.002)
+        upload.may_go_on.set()
+        self.assertLess(self.fill(upload), 5)
+
+    def test_the_producer_finishes_while_the_upload_stalls(self):
+        self.assertGreater(self.fill(Upload()), 60)
+
+    def test_a_producer_that_holds_a_lock_does_not_wait_for_a_slow_upload(self):
+        upload = Upload(0.01)
+        upload.may_go_on.set()
+        self.assertGreater(self.fill(upload, is_urgent=True), 30)
+
+    def test_the_backup_fails_rather_than_fill_the_volume(self):
+        self.spare.return_value = 0
+        self.assertRaises(NoRoom, self.fill, Upload())
