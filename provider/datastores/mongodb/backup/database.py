@@ -1,0 +1,252 @@
+"""
+Backs up MongoDB as a copy of one member's files for each replica set. The oplog brings the copies of a sharded cluster
+to one common moment, so writes never stop.
+"""
+
+import re
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import Callable
+
+from bson import Timestamp
+from pymongo import MongoClient
+
+import files
+import identity
+import oplog
+from commands import run, wait_until
+from datastore import Datastore, Source
+from errors import Failure, Refusal
+from files import Json
+from logs import Log
+from servers import TEMPORARY_HOST, own_server, temporary_server
+from uploader import Uploader
+
+# Exists while this agent may hold the server's fsync lock.
+LOCKED = files.RUNTIME / "mongodb-locked"
+MAX_LAG_SECONDS = 60
+
+
+def in_order(sets: Json) -> list[str]:
+    """Sorts the names of replica sets: the config servers first, then the shards by number."""
+    return sorted(sets, key=lambda name: int(re.search(r"\d*$", name)[0] or 0))
+
+
+def installed_version() -> str | None:
+    with suppress(Failure):
+        return re.search(r"version v(\d+\.\d+)", run(["mongod", "--version"]))[1]
+    return None
+
+
+class Database(Datastore):
+    # MongoDB is restored to a time only.
+    position_of = int
+
+    def __init__(self, settings: Json) -> None:
+        super().__init__(settings)
+        self.set = next(name for name, members in settings["parts"].items() if self.member in members)
+        self.is_sharded = len(settings["parts"]) > 1
+
+    def stream_of(self, client: MongoClient) -> str:
+        """The name has the feature compatibility version, because an older server cannot replay newer entries."""
+        features = client.admin.command("getParameter", 1, featureCompatibilityVersion=1)["featureCompatibilityVersion"]
+        return f"{self.set}-{features.get('targetVersion', features['version'])}"
+
+    def check_current(self, client: MongoClient) -> None:
+        hello = client.admin.command("hello")
+        if not hello.get("primary") or not (hello["isWritablePrimary"] or hello["secondary"]):
+            raise Failure("it is neither a primary nor a secondary that has one")
+
+    def check_ready(self) -> None:
+        if (version := installed_version()) not in identity.SUPPORTED_VERSIONS:
+            raise Failure(f"backups of MongoDB {version} are not supported")
+        with own_server(self.options) as client:
+            self.check_current(client)
+            if time.time() - oplog.newest_entry(client)["ts"].time > MAX_LAG_SECONDS:
+                raise Failure("it lags behind its primary")
+            if client.config.reshardingOperations.find_one():
+                raise Failure("a collection is being resharded or moved")
+            if unknown := {shard["_id"] for shard in client.config.shards.find()} - self.settings["parts"].keys():
+                raise Failure(f"backups do not cover the shard {min(unknown)} yet. Run `pulumi up`")
+
+    def take(self, uploader: Uploader) -> Json:
+        folder = files.empty_folder(files.SCRATCH / "backup")
+        with own_server(self.options) as client:
+            self.catch_up(client)
+            stream, start = self.stream_of(client), oplog.newest_entry(client, "majority")["ts"]
+            newest = self.copy_files(client, folder)
+            # An election can still undo the newest entries of the copy.
+            committed = oplog.oplog_of(client, "majority")
+            query = {"ts": newest["ts"], "t": newest["t"]}
+            wait_until("a majority to have the copy's last write", 120, lambda: committed.find_one(query, {"ts": 1}))
+        return {
+            **uploader.save_folder(folder),
+            "time": newest["ts"].time + 1,
+            "version": installed_version(),
+            "storageFlags": self.options["storageFlags"],
+            "stream": stream,
+            "start": oplog.position_of(start),
+        }
+
+    def catch_up(self, client: MongoClient) -> None:
+        """Waits for an entry that is newer than every write so far. An idle primary adds one every ten seconds."""
+        if client.admin.command("hello")["isWritablePrimary"]:
+            return
+        now = int(time.time())
+        wait_until(
+            "the secondary to catch up",
+            2 * MAX_LAG_SECONDS,
+            lambda: oplog.newest_entry(client, "majority")["ts"].time > now,
+        )
+
+    def copy_files(self, client: MongoClient, folder: Path) -> Json:
+        """Clones the files while the server is locked, which takes seconds on XFS. Returns their last oplog entry."""
+        LOCKED.touch()
+        try:
+            client.admin.command("fsync", lock=True)
+            newest = oplog.newest_entry(client)
+            names = [
+                path
+                for path in Path(self.options["data"]).iterdir()
+                if path.name not in ("diagnostic.data", "mongod.lock", "_tmp")
+            ]
+            run(
+                ["xargs", "--null", "cp", "--archive", "--reflink=always", f"--target-directory={folder}"],
+                "\0".join(map(str, names)),
+                120,
+            )
+            return newest
+        finally:
+            self.release()
+
+    def release(self) -> None:
+        if not LOCKED.exists():
+            return
+        with own_server(self.options) as client:
+            if client.admin.command("currentOp", 1, active=False).get("fsyncLock"):
+                client.admin.command("fsyncUnlock")
+        LOCKED.unlink()
+
+    def combine(self, parts: dict[str, Json], is_late: bool) -> Json | None:
+        if not parts.keys() >= self.settings["parts"].keys():
+            return None
+        end = max(part["time"] for part in parts.values()) << 32
+        streams = {part["stream"]: {"start": part["start"], "end": end} for part in parts.values()}
+        return {"streams": streams if self.settings["logCopies"] else {}}
+
+    def ship(self, state: Json, heartbeats: list[Json], upload: Callable[[Log, Path], None]) -> Json:
+        def upload_and_remember(log: Log, path: Path) -> None:
+            upload(log, path)
+            state["position"] = log.end
+
+        with own_server(self.options) as client:
+            self.check_current(client)
+            stream, shipped = (
+                self.stream_of(client),
+                max([state.get("position", 0), *(beat["position"] for beat in heartbeats)]),
+            )
+            if shipped > oplog.position_of(oplog.newest_entry(client, "majority")["ts"]):
+                raise Failure("it lags behind the member that shipped the oplog before")
+            position = oplog.ship(
+                client, Log(stream, oplog.first_position(client, shipped), 0, 0, 0, self.member), upload_and_remember
+            )
+        return {"stream": stream, "position": position, "until": position >> 32}
+
+    def check_fits(self, backup: Json) -> None:
+        versions = sorted({part["version"] for part in backup["parts"].values()})
+        version = installed_version() or self.options.get("version") or versions[-1]
+        if version != versions[-1] or version not in identity.SUPPORTED_VERSIONS:
+            raise Refusal(
+                "cannot restore a backup into another major version",
+                f"{backup['name']} is from MongoDB {' and '.join(versions)}, and this cluster has {version}",
+                f'set `version` to "{versions[-1]}", and upgrade afterwards',
+            )
+        if len(backup["parts"]) != len(self.settings["parts"]):
+            shards = len(backup["parts"]) - 1
+            raise Refusal(
+                "cannot restore a backup into another number of shards",
+                f"{backup['name']} has {shards}, and this cluster has {len(self.settings['parts']) - 1}",
+                f"set `shards` to {shards}, and change it afterwards",
+            )
+        part = backup["parts"][self.old_name(backup)]
+        if part["storageFlags"] != self.options["storageFlags"]:
+            raise Refusal(
+                "cannot restore a backup into another layout of files",
+                f"{backup['name']} has {' '.join(part['storageFlags']) or 'the default layout'}",
+                "use the same storage settings in `configuration`",
+            )
+
+    def bytes_needed(self, backup: Json) -> float:
+        return 1.2 * max(part["size"] for part in backup["parts"].values())
+
+    def old_name(self, backup: Json) -> str:
+        return in_order(backup["parts"])[in_order(self.settings["parts"]).index(self.set)]
+
+    def download(self, source: Source, name: str | None = None) -> None:
+        part = source.backup["parts"][name or self.old_name(source.backup)]
+        source.store.extract(part["snapshot"], files.empty_folder(source.folder / "data"))
+        source.download_logs(part["stream"])
+
+    def replay(self, source: Source) -> str:
+        """Applies the oplog, and gives the copy its new names. After an interruption it downloads a fresh copy."""
+        interrupted = source.folder / "replaying"
+        if interrupted.exists():
+            self.download(source)
+        interrupted.touch()
+        run(["sync", "--file-system", interrupted])
+        count = self.apply_oplog(source, self.old_name(source.backup), is_small=False)
+        with temporary_server(self.options, source.folder / "data", is_small=False) as client:
+            hosts: dict[str, str] = self.options["seeds"]
+            identity.make_only_member(client, self.set, hosts[self.set].split("/")[1])
+            client.admin.system.users.delete_many({"_id": {"$in": identity.OWN_USERS}})
+            if self.is_sharded:
+                (_, *old), (config, *new) = in_order(source.backup["parts"]), in_order(self.settings["parts"])
+                identity.rename_shards(client, dict(zip(old, new)), hosts, config)
+        return f"{count} oplog entries replayed"
+
+    def apply_oplog(self, source: Source, name: str, is_small: bool) -> int:
+        """
+        Appends the shipped entries to the copy's own oplog, and lets the server recover from it as after a crash.
+        Unlike a replay through commands, this keeps transactions that are prepared on several shards.
+        """
+        data, part, selection = source.folder / "data", source.backup["parts"][name], source.selection
+        with temporary_server(self.options, data, is_small) as client:
+            count = 0
+            if part["stream"] in source.backup["streams"]:
+                last = selection["time"] << 32 if "time" in selection else selection["positions"][part["stream"]]
+                entries = oplog.read_entries(source.download_logs(part["stream"]), part["start"], last)
+                count = oplog.append(client, entries, part["start"])
+                client.local["replset.oplogTruncateAfterPoint"].update_many(
+                    {}, {"$set": {"oplogTruncateAfterPoint": Timestamp(0, 0)}}
+                )
+            identity.make_only_member(client, name, TEMPORARY_HOST)
+        with temporary_server(self.options, data, is_small, replica_set=name) as client:
+            # The shutdown saves only what a majority has committed.
+            client.admin.command(
+                "appendOplogNote", 1, data={"restored": source.backup["name"]}, writeConcern={"w": "majority"}
+            )
+        return count
+
+    def adopt(self, source: Source) -> None:
+        data, target = source.folder / "data", Path(self.options["data"])
+        if not data.exists() and target.exists():
+            return
+        if target.exists() and any(target.iterdir()):
+            raise Refusal(
+                "cannot restore over existing data", f"{self.member} has {target}", "restore into a new cluster"
+            )
+        data.chmod(0o750)
+        data.rename(target)
+
+    def verify(self, source: Source, part: str) -> None:
+        self.download(source, part)
+        self.apply_oplog(source, part, is_small=True)
+        with temporary_server(self.options, source.folder / "data", is_small=True) as client:
+            for database in client.list_database_names():
+                for name in client[database].list_collection_names(filter={"type": "collection"}):
+                    result = client[database].command("validate", name)
+                    if not result["valid"]:
+                        raise Failure(
+                            f"the restored copy of {database}.{name} is damaged: {str(result['errors'])[:300]}"
+                        )
