@@ -43,5 +43,6 @@ link percona-xtradb-cluster-server usr/bin client mysqlbinlog
 link percona-xtradb-cluster-server usr/bin mariadb/bin/my_print_defaults my_print_defaults
 link percona-xtradb-cluster-server usr/lib/galera4 mariadb/lib/libgalera_smm.so libgalera_smm.so
 link percona-xtradb-cluster-server "usr/bin/pxc_extra/pxb-$series/bin" xtrabackup xtrabackup
+link percona-xtradb-cluster-server "usr/bin/pxc_extra/pxb-$series/bin" mariadb/bin/mbstream xbstream
 
 for name in percona-xtradb-cluster{,-common,-client,-server}; do build "$name"; done

@@ -14,7 +14,7 @@ tar --create --directory "$here" --exclude __pycache__ stand_in | tar --extract 
 cp "$here/rules.toml" "$root/oss/stand_in"
 echo "$release" >"$root/oss/stand_in/release"
 cp "$here/licences/community.key" "$root/config/licensing/vertica_community_edition.license.key"
-for command in bin/{vertica,vsql,admintools,adminTools} sbin/{install_vertica,update_vertica,verticad} oss/agent; do
+for command in bin/{vertica,vsql,admintools,adminTools,vbr} sbin/{install_vertica,update_vertica,verticad} oss/agent; do
   install "$here/debian/command" "$root/$command"
 done
 chmod --recursive u=rwX,go=rX "$tree"

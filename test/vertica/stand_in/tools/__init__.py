@@ -1,1 +1,1 @@
-"""The commands: install_vertica, admintools, vsql and verticad."""
+"""The commands: install_vertica, admintools, vsql, vbr and verticad."""

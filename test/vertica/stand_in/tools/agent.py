@@ -5,9 +5,9 @@ import sys
 
 from ..places import Json
 from ..rules import Refusal, refusal
-from . import machine, process
+from . import machine, process, snapshots
 
-ACTIONS: Json = {action.__name__: action for action in [*machine.ACTIONS, *process.ACTIONS]}
+ACTIONS: Json = {action.__name__: action for action in [*machine.ACTIONS, *process.ACTIONS, *snapshots.ACTIONS]}
 
 
 def main(_arguments: list[str]) -> int:
