@@ -4,7 +4,7 @@ import tseslint from "typescript-eslint";
 
 const library = (name, message) => ({ group: [name, `${name}/*`], message, allowTypeImports: true });
 const ssh = library("node-ssh", "only provider/guest/ssh.ts and commands.ts talk SSH");
-const zod = library("zod", "schemas live in inputs.ts, options.ts and components/rules.ts");
+const zod = library("zod", "schemas live in inputs.ts, backup.ts, options.ts and components/rules.ts");
 const ejs = library("ejs", "files are rendered by provider/member/template.ts");
 const modules = (regex, message) => ({ regex, message });
 
@@ -17,6 +17,7 @@ const layers = [
   ["security"],
   ["cloud", "guest"],
   ["member"],
+  ["backup"],
   ["datastores"],
   ["core"],
   ["run", "preview"],
@@ -113,7 +114,7 @@ const importRules = [
     place: ["provider/lifecycle.ts"],
     forbidden: [ssh, zod, ejs, modules("^\\./run(/|$)", "a preview does not load ./run: import it late")],
   },
-  { place: ["provider/document/inputs.ts"], forbidden: [ssh, ejs, layerRule("document")] },
+  { place: ["provider/document/{inputs,backup}.ts"], forbidden: [ssh, ejs, layerRule("document")] },
   { place: ["provider/member/template.ts"], forbidden: [ssh, zod, layerRule("member")] },
   { place: ["provider/guest/{ssh,commands}.ts"], forbidden: [zod, ejs, layerRule("guest")] },
   {
@@ -173,6 +174,7 @@ const importRules = [
     forbidden: [ssh, ejs, modules("^\\.\\./(?!options$)", "options.ts must contain only a schema")],
   },
   { place: ["provider/planning/**"], forbidden: [ssh, zod, ejs, layerRule("planning"), pure("\\w+")] },
+  { place: ["provider/backup/plan.ts"], forbidden: [ssh, zod, ejs, layerRule("backup"), pure("support")] },
   { place: ["provider/security/authorities.ts"], forbidden: [ssh, zod, ejs, layerRule("security"), pure("\\w+")] },
   {
     place: pureFiles

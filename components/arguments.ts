@@ -1,4 +1,5 @@
 import type * as pulumi from "@pulumi/pulumi";
+import type { BackupArgs, RestoreArgs } from "./backup";
 
 /** Placement of the members' servers on hypervisor hosts. The values are Nova's server group policies. */
 export const Locality = {
@@ -442,6 +443,20 @@ export interface BasicClusterArgs {
    * @default `true`
    */
   deletionProtection?: pulumi.Input<boolean>;
+  /**
+   * Scheduled backups to an object store. They can be switched on and off in a running cluster. Neither that nor a
+   * destroy deletes any backup.
+   *
+   * @default No backups.
+   */
+  backup?: BackupArgs;
+  /**
+   * The backup from which a new cluster gets its data. It cannot be added to an existing cluster. Once the restore has
+   * finished, it has no effect and can be removed.
+   *
+   * @default The cluster starts empty.
+   */
+  restoreFrom?: RestoreArgs;
 }
 
 /** Arguments common to the cluster types whose database is installed from an apt repository. */

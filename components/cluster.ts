@@ -1,6 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { Cluster } from "../provider";
 import { markAccessAsSecret, resolveAccess } from "./access";
+import { markBackupAsSecret } from "./backup";
 import { buildClusterInputs } from "./document";
 import { checkInstallation } from "./installation";
 import { createMembers } from "./members";
@@ -11,11 +12,13 @@ import { readPreviousCluster } from "./previousState";
 import { renderMermaidDiagram } from "./topology";
 import { withShortStackTraces } from "./stackTraces";
 
-/** Marks the SSH credentials and `formerPasswords` as secrets, because Pulumi stores a component's arguments. */
+/** Marks the credentials among the common arguments as secrets, because Pulumi stores a component's arguments. */
 export const markCommonArgsAsSecret = <Args extends CommonArgs>(args: Args): Args => ({
   ...args,
   access: args.access && markAccessAsSecret(args.access),
   formerPasswords: args.formerPasswords && pulumi.secret(args.formerPasswords),
+  backup: args.backup && markBackupAsSecret(args.backup),
+  restoreFrom: args.restoreFrom && markBackupAsSecret(args.restoreFrom),
 });
 
 /**

@@ -8,6 +8,7 @@ export function buildClusterInputs({ name, resource, component, args, typeSpecif
   const { user, privateKey, bastion, hostKeys } = args.access;
   const { restartTrigger, upgradeTrigger, tuning } = args;
   const packages = args.packages && { source: args.packages.source, key: args.packages.key };
+  const { final = true, ...backup } = args.backup ?? {};
   return {
     owner: { project: pulumi.getProject(), stack: pulumi.getStack(), cluster: name },
     resource: resource === name ? undefined : resource,
@@ -22,6 +23,9 @@ export function buildClusterInputs({ name, resource, component, args, typeSpecif
     authorities: args.authorities,
     maintenance: args.maintenance,
     deletionProtection: args.deletionProtection ?? true,
+    backup: args.backup && backup,
+    skipFinalBackup: final ? undefined : (true as const),
+    restoreFrom: args.restoreFrom,
     ...own,
     options: { ...own.options, packages, restartTrigger, upgradeTrigger, tuning },
   };

@@ -224,7 +224,7 @@ export class GaleraCluster extends pulumi.ComponentResource {
       port,
       typeSpecific: {
         datastore: "galera",
-        options: { vendor, version, configuration, gcacheSize },
+        options: { vendor, version, configuration, gcacheSize, binaryLog: binaryLogOptionOf(args) },
         rootPassword,
         recovery: recovery && { from: recovery.from, evidence: recovery.evidence },
       },
@@ -244,6 +244,10 @@ export class GaleraCluster extends pulumi.ComponentResource {
     this.registerOutputs(outputs);
   }
 }
+
+/** The option is absent unless it is needed, so clusters without backups keep their stored inputs. */
+const binaryLogOptionOf = ({ backup, vendor }: GaleraClusterArgs): true | undefined =>
+  (backup !== undefined && backup.pointInTimeDays !== 0 && vendor !== GaleraVendor.Percona) || undefined;
 
 /** Returns a connection string for each kind of client. */
 export function buildConnectionStrings(endpoints: string[], password: string): ConnectionStrings {

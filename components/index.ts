@@ -10,6 +10,8 @@ export type {
   RootVolumeArgs,
   VolumeArgs,
 } from "./arguments";
+export { Verification } from "./backup";
+export type { BackupArgs, BackupStoreArgs, RestoreArgs, RetentionArgs, S3Args, SwiftArgs } from "./backup";
 export { CassandraCluster } from "./cassandra";
 export type { CassandraClusterArgs } from "./cassandra";
 export { GaleraCluster, GaleraVendor } from "./galera";

@@ -81,6 +81,10 @@ const volume = {
   keep: flag.optional(),
 };
 
+/** Returns schemas that accept any value, for the properties that the provider validates. */
+const checkedByProvider = (...names: string[]) =>
+  Object.fromEntries(names.map((name) => [name, z.unknown().optional()]));
+
 /**
  * Schemas of the arguments common to all cluster types. Do not tighten them, because that could reject existing
  * clusters. Put a new restriction in the provider's `check` instead, which applies it to new values only.
@@ -132,6 +136,12 @@ const commonSchemas = {
   cloud: orUnresolved(nonEmptyString("the name of an entry in clouds.yaml")).optional(),
   maintenance: orUnresolved(flag).optional(),
   deletionProtection: orUnresolved(flag).optional(),
+  backup: strictObject({
+    ...checkedByProvider("to", "password", "schedule", "keep", "verify", "heartbeat"),
+    pointInTimeDays: integer("a whole number of days, 0 to 1000", 0, 1000).optional(),
+    final: flag.optional(),
+  }).optional(),
+  restoreFrom: strictObject(checkedByProvider("to", "password", "cluster", "at")).optional(),
 };
 
 /** Schemas of the type-specific arguments that are validated here rather than by the provider. */
@@ -196,7 +206,7 @@ export function validateEachArgument(
   );
   const rules: [string[], z.ZodType][] = [
     ...Object.entries(commonSchemas)
-      .filter(([argument]) => argument !== "access")
+      .filter(([argument]) => !["access", "backup", "restoreFrom"].includes(argument))
       .map(([argument, rule]) => [[argument], rule] as [string[], z.ZodType]),
     // The private key is validated when it is decrypted.
     ...Object.entries(access.shape)

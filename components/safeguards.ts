@@ -43,7 +43,9 @@ export function createGuardsAndJournal(
 function createGuards({ component, args }: ClusterSpec, cluster: string, members: MemberResources[]): MemberGuard[] {
   // `deletedWith` lets a destroy be repeated if it was killed after deleting the journal. The guards of a protected
   // cluster must run even in a destroy, because `--continue-on-error` continues after the cluster has refused.
-  const deletedWith = args.deletionProtection === false ? component : undefined;
+  // The same holds for a cluster whose final backup may fail.
+  const hasFinalBackup = args.backup !== undefined && args.backup.final !== false;
+  const deletedWith = args.deletionProtection === false && !hasFinalBackup ? component : undefined;
   // With `deleteBeforeReplace`, a refused `--replace` leaves no old copy that every later run would try to delete.
   const options = { parent: component, deletedWith, deleteBeforeReplace: true };
   const create = (member: string, dependsOn: pulumi.Resource[]) =>

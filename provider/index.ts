@@ -175,6 +175,9 @@ export interface ClusterArgs {
   /** The clouds.yaml entry used to call Nova. Default: the one that the environment names. */
   cloud?: pulumi.Input<string>;
   deletionProtection: pulumi.Input<boolean>;
+  backup?: pulumi.Inputs;
+  skipFinalBackup?: true;
+  restoreFrom?: pulumi.Inputs;
   /** The outputs of the cluster's `Journal` resource. The cluster stores only the parts that it needs. */
   journal?: pulumi.Inputs;
 }
@@ -269,7 +272,15 @@ export class Cluster extends pulumi.dynamic.Resource {
       name,
       { ...args, authority: undefined, plan: undefined, status: undefined, warnings: undefined, seen: undefined },
       pulumi.mergeOptions(opts, {
-        additionalSecretOutputs: ["access", "rootPassword", "formerPasswords", "authority", "formerKeys"],
+        additionalSecretOutputs: [
+          "access",
+          "rootPassword",
+          "formerPasswords",
+          "authority",
+          "formerKeys",
+          "backup",
+          "restoreFrom",
+        ],
       }),
       "datastores",
       "Cluster",

@@ -130,8 +130,8 @@ export async function read(id: string, props: Outputs): Promise<dynamic.ReadResu
 }
 
 /**
- * Deletes a `Cluster` resource. It does not connect to the members or drain them, because their servers are deleted
- * too.
+ * Deletes a `Cluster` resource. It takes a final backup if the cluster has backups. It does not drain the members,
+ * because their servers are deleted too.
  */
 export async function remove(_id: string, props: Outputs): Promise<void> {
   if (isReplacedCopy(props)) return;
@@ -142,7 +142,9 @@ export async function remove(_id: string, props: Outputs): Promise<void> {
         "run `pulumi up`, then destroy. If you only renamed its resource, give the resource " +
         `\`aliases: [{ name: "${props.owner.cluster}" }]\``,
     );
+  const { logVolumesOfRemovedMembers, takeFinalBackup } = await loadRunner();
+  const refusal = await takeFinalBackup(props);
+  if (refusal) throwWithoutStackTrace(refusal);
   allowDeletingAllMembers(props);
-  const { logVolumesOfRemovedMembers } = await loadRunner();
   logVolumesOfRemovedMembers(props.owner.cluster, props.known);
 }

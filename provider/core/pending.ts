@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from "node:util";
+import type { BackupStatus } from "../backup/support";
 import type { InputsForPlanning } from "../document/changes";
 import { optionsWithDefaults, type Outputs } from "../document/inputs";
 import { hasUnknown } from "../document/unknowns";
@@ -17,12 +19,22 @@ const withPendingGrowth = (status: MemberStatus, size: number | undefined): Memb
     ? { ...status, mounted: false, volume: `${size} GiB` }
     : status;
 
+/** Returns the status of the members' backup agents after a change of the arguments, if the change affects them. */
+function pendingBackupStatus(
+  { backup: previous }: Pick<Outputs, "backup">,
+  { backup: desired }: InputsForPlanning,
+  isAffectedByOtherChange: boolean,
+): BackupStatus {
+  if (desired === undefined) return previous === undefined ? {} : { backups: "unwanted" };
+  return isAffectedByOtherChange || !isDeepStrictEqual(previous, desired) ? { backups: "outdated" } : {};
+}
+
 /**
  * Returns a function that marks a member's stored status as out of date, wherever the arguments differ between `olds`
  * and `news`. A preview plans from the marked statuses, because it cannot observe the members.
  */
 export function markPendingChanges(
-  olds: Pick<Outputs, "datastore" | "members" | "options" | "servers"> & Passwords,
+  olds: Pick<Outputs, "datastore" | "members" | "options" | "servers" | "backup" | "authorities"> & Passwords,
   news: InputsForPlanning,
 ): (name: string, status: MemberStatus) => MemberStatus {
   const datastore = datastoreByName(news.datastore);
@@ -45,9 +57,12 @@ export function markPendingChanges(
     change.options !== undefined &&
     requestedVolumeOf(news.servers, name).size !== undefined &&
     checksumFor(name, change.options.was, olds.servers) !== checksumFor(name, change.options.wanted, news.servers);
+  const isLoginChanging =
+    datastore.backup.logsInWithAuthority && !isDeepStrictEqual(olds.authorities, news.authorities);
+  const backups = pendingBackupStatus(olds, news, change.members || isLoginChanging === true);
   return (name, status) => {
     const changed = withPendingGrowth(
-      datastore.options.withPendingChange(status, change),
+      { ...datastore.options.withPendingChange(status, change), ...backups },
       grownVolumeSize(olds.servers, news.servers, name),
     );
     return "configured" in changed && isRetuned(name) ? { ...changed, configured: false } : changed;

@@ -1,4 +1,5 @@
 import type { z } from "zod";
+import type { BackupSupport } from "../backup/support";
 import type { Refused } from "../errors";
 import type { Guest } from "../guest/guest";
 import type { MachineRequirements } from "../guest/machine";
@@ -32,6 +33,7 @@ export interface Datastore<Options, Status extends MemberStatus, Action extends 
   plan(desired: DesiredClusterState<Options>, observed: Record<string, Status>): Step<Action>[];
   disruption: DisruptionRules<Status>;
   actions: Actions<Options, Action>;
+  backup: BackupSupport<Options>;
   cli: Commands<Options>;
 }
 

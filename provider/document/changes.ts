@@ -20,6 +20,8 @@ export type InputsForPlanning = Pick<
   | "servers"
   | "formerPasswords"
   | "unfinished"
+  | "backup"
+  | "restoreFrom"
 > &
   Partial<Pick<Inputs, "rootPassword">>;
 

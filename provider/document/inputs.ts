@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { backupHistoryShape, backupSchema, restoreSchema } from "./backup";
 
 /** A public SSH host key. Only the base64 part is required; a host name, key type or comment may accompany it. */
 const hostKey = z.string().regex(/(^|\s)AAAA/, { error: "must be a public host key, as printed by ssh-keyscan" });
@@ -68,6 +69,8 @@ const journalEntry = z.object({
     forget: z.array(z.string()).optional(),
     replace: z.array(z.string()).optional(),
     recovery: z.object({ from: z.string(), evidence: z.string() }).optional(),
+    backup: z.unknown().optional(),
+    restoreFrom: z.literal(true).optional(),
   }),
 });
 export type JournalEntry = z.infer<typeof journalEntry>;
@@ -113,6 +116,10 @@ export const inputsSchema = z.object({
     .optional(),
   /** The desired run state of the databases. Default: running. */
   state: z.enum(["running", "stopped"]).optional(),
+  backup: backupSchema.optional(),
+  /** Set by `backup.final: false`. It is separate from `backup`, because changing it needs no member. */
+  skipFinalBackup: z.literal(true).optional(),
+  restoreFrom: restoreSchema.optional(),
   /** The clouds.yaml entry used to call Nova. Default: the one in `login`. */
   cloud: z.string().optional(),
   /** The login settings of the OpenStack provider that manages the cluster's servers, without secrets. */
@@ -153,6 +160,7 @@ export const outputsSchema = inputsSchema.extend({
   failure: z.array(z.string()).optional(),
   /** SSH host keys, pinned on first use. A member's is stored under its server ID, the bastion's under `host:port`. */
   pins: z.record(z.string(), z.string()),
+  ...backupHistoryShape,
 });
 export type Outputs = z.infer<typeof outputsSchema>;
 

@@ -1,3 +1,4 @@
+import { backupHistoryAfter } from "./backupHistory";
 import type { InputsForPlanning, RawProperties } from "./changes";
 import type { CertificateAuthority, Inputs, JournalEntry, Outputs } from "./inputs";
 import { requestedFlavorOf, requestedImageOf, unknownFlavorOrImageMarker } from "./servers";
@@ -34,10 +35,10 @@ export const journalIdOf = ({ datastore, owner }: Pick<Inputs, "datastore" | "ow
 /** Picks from a cluster's inputs the arguments that its `Journal` resource records. */
 export function pickJournaledArguments(document: RawProperties): RunArguments {
   const { members, options, servers, access, rootPassword, formerPasswords, authorities } = document as Inputs;
-  const { state, maintenance, forget, replace, recovery } = document as Inputs;
+  const { state, maintenance, forget, replace, recovery, backup, restoreFrom } = document as Inputs;
   return toPlainJson({
     ...{ members, options, servers, privateKey: access.privateKey, rootPassword, formerPasswords, authorities },
-    ...{ state, maintenance, forget, replace, recovery },
+    ...{ state, maintenance, forget, replace, recovery, backup, restoreFrom: restoreFrom && true },
   });
 }
 
@@ -69,10 +70,10 @@ export function withArgumentsOfRun<T extends Pick<InputsForPlanning, "options" |
   document: T,
   run: RunArguments,
 ): T {
-  const { members, options, servers, formerPasswords, authorities, state, forget, replace, recovery } = run;
+  const { members, options, servers, formerPasswords, authorities, state, forget, replace, recovery, backup } = run;
   return toPlainJson({
     ...document,
-    ...{ members, servers, formerPasswords, authorities, state, forget, replace, recovery },
+    ...{ members, servers, formerPasswords, authorities, state, forget, replace, recovery, backup },
     options: withTuningVersion(options, document.options),
     rootPassword: run.rootPassword ?? document.rootPassword,
   });
@@ -99,6 +100,7 @@ export function membersPossiblyInCluster(
  * - The status becomes `failed`.
  * - Members and SSH keys that those runs may have added are included.
  * - Flavors and images that those runs may have changed are marked as unknown.
+ * - Backups that those runs may have switched on, and a restore that they may have begun, are recorded.
  */
 export function stateAfterInterruptedRuns(stored: Outputs, runs: RunArguments[], desired: Inputs["members"]): Outputs {
   if (runs.length === 0) return stored;
@@ -121,6 +123,7 @@ export function stateAfterInterruptedRuns(stored: Outputs, runs: RunArguments[],
     status: "failed",
     failure: ["it was interrupted"],
     known,
+    ...backupHistoryAfter(stored, runs),
     flavors: markUncertain(stored.flavors, requestedFlavorOf),
     images: markUncertain(stored.images, requestedImageOf),
     ...(formerKeys.length > 0 && { formerKeys }),

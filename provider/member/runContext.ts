@@ -1,3 +1,4 @@
+import type { BackupArguments, RestoreArguments } from "../document/backup";
 import type { CertificateAuthority } from "../document/inputs";
 import type { Guest } from "../guest/guest";
 import { memberNamesOf, type PendingServerChanges, type Member, type ClusterSpec } from "../planning/spec";
@@ -20,6 +21,10 @@ export interface RunContext<Options = unknown> {
   /** The database passwords. The current password comes first, followed by previous passwords that are still valid. */
   passwords: [present: string, ...former: string[]];
   authority: CertificateAuthority;
+  backup?: BackupArguments;
+  /** The name of the cluster's folder in the store. Set if the cluster has backups or has ever had them. */
+  backupId?: string;
+  restoreFrom?: RestoreArguments;
   /**
    * Whether the members are only being inspected for a report. If so, the inspection must not wait or start anything.
    */

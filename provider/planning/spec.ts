@@ -39,6 +39,17 @@ export interface RolloutOptions {
   maxUnavailable?: number;
 }
 
+/** What a plan must do about backups. */
+export interface DesiredBackups {
+  /** Set if the cluster has a `backup` argument. */
+  scheduled?: true;
+  /**
+   * Set while a restore has not finished. `request` identifies what is to be restored onto which members, and `note`
+   * describes it. Both are missing if `restoreFrom` was removed.
+   */
+  restore?: { request?: string; note?: string };
+}
+
 /** The specification of a cluster. Planners use only the member names, because addresses are unknown in a preview. */
 export interface ClusterSpec<Options> {
   owner: ClusterIdentity;
@@ -50,6 +61,7 @@ export interface ClusterSpec<Options> {
   recovery?: RecoveryDecision;
   rollout?: RolloutOptions;
   state?: RunState;
+  backups?: DesiredBackups;
   /** The requested size of each member's data volume, in GiB. */
   volumeSizes?: Record<string, number | undefined>;
 }
@@ -81,6 +93,7 @@ export interface DesiredClusterState<Options = unknown> {
   canary?: boolean;
   /** The desired run state. Default: running. */
   state?: RunState;
+  backups?: DesiredBackups;
 }
 
 /** The pending server changes, by member name. `resize` holds the new flavors, and `rebuild` the new images. */

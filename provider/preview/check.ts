@@ -146,7 +146,8 @@ async function titledPlan(olds: RawProperties | undefined, news: RawProperties):
   const baseline = startingPoint(olds as Inputs, news);
   const keys = changedProperties(baseline, news);
   if (keys.length === 0) return olds.plan as Inputs["plan"];
-  const stored = { ...baseline, known: baseline.members, seen: {}, unreached: [] };
+  // This plan assumes a healthy cluster, so any restore has finished.
+  const stored = { ...baseline, known: baseline.members, seen: {}, unreached: [], restored: "assumed" };
   const { lines } = planFromStoredState(await withObservedServers(stored, news), desired);
   return { [summarizeClusterChange(baseline, desired, keys)]: lines };
 }

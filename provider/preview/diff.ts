@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { dynamic } from "@pulumi/pulumi";
 import { changedProperties, hasUnknownMembers, type InputsForPlanning, type RawProperties } from "../document/changes";
+import { checkRestoreIsForNewCluster } from "./backups";
 import { toUserArgumentName, changedArgumentNames, printPreviewLines } from "./messages";
 import { datastoreByName } from "../datastores";
 import { unknownSettingWarnings } from "./unknownSettings";
@@ -12,7 +13,16 @@ import { interruptedRuns } from "../document/journal";
 import { differingKeys, hasUnknown, isUnknown } from "../document/unknowns";
 
 /** The inputs that may change while a cluster is in maintenance. */
-const mutableInMaintenance = ["maintenance", "deletionProtection", "access", "rollout", "cloud", "resource"];
+const mutableInMaintenance = [
+  "maintenance",
+  "deletionProtection",
+  "access",
+  "rollout",
+  "cloud",
+  "resource",
+  "skipFinalBackup",
+  "restoreFrom",
+];
 
 /**
  * The inputs that may change while a cluster is stopped or being stopped. Other changes are refused, because they can
@@ -21,20 +31,21 @@ const mutableInMaintenance = ["maintenance", "deletionProtection", "access", "ro
 const mutableWhileStopped = ["state", ...mutableInMaintenance];
 
 /** The inputs that do not affect the members. */
-const irrelevantToMembers = ["deletionProtection", "rollout", "resource"];
+const irrelevantToMembers = ["deletionProtection", "rollout", "resource", "skipFinalBackup"];
 
 /**
  * Returns whether an update can be applied without connecting to any member. `keys` lists the changed inputs. The
  * first matching rule applies:
  * 1. A cluster in maintenance needs no connection.
  * 2. A run that follows an interrupted run needs a connection.
- * 3. A change needs no connection if it affects only `irrelevantToMembers`, `access` and `cloud`. After a failed run,
- *    `access` and `cloud` do need one, because changing them may fix the failure.
+ * 3. A change needs no connection if it affects only `irrelevantToMembers`, `access`, `cloud` and `restoreFrom`. After
+ *    a failed run, the last three do need one, because changing them may fix the failure.
  */
 export function canUpdateWithoutSsh(olds: Outputs, news: RawProperties, keys: string[]): boolean {
   if (news.maintenance === true) return true;
   if (interruptedRuns(olds, news).length > 0) return false;
-  const allowed = olds.status === "failed" ? irrelevantToMembers : [...irrelevantToMembers, "access", "cloud"];
+  const allowed =
+    olds.status === "failed" ? irrelevantToMembers : [...irrelevantToMembers, "access", "cloud", "restoreFrom"];
   return keys.length > 0 && keys.every((key) => allowed.includes(key));
 }
 
@@ -133,6 +144,7 @@ function unknownArgumentNotices(olds: Outputs, news: RawProperties): string[] {
  */
 export const checkForbiddenChange = (olds: Outputs, news: RawProperties, keys: string[]): string | undefined =>
   checkImmutableOptions(olds, news) ??
+  checkRestoreIsForNewCluster(olds, news) ??
   checkChangeInMaintenance(olds, news, keys) ??
   checkChangeWhileStopped(olds, news, keys);
 

@@ -9,6 +9,7 @@ import { datastoreByName } from "../datastores";
  */
 export function toUserArgumentName({ datastore }: RawProperties, property: string): string {
   if (property === "rootPassword") return datastoreByName(datastore as string).options.passwordArgument;
+  if (property === "skipFinalBackup") return "backup.final";
   if (property === "options.racks") return "availabilityZones";
   return property === "resource" ? "name" : property.replace(/^options\./, "");
 }
@@ -24,7 +25,8 @@ export const changedArgumentNames = (
 ): string[] =>
   keys.flatMap((key) =>
     key === "options" && !isUnknown(news.options)
-      ? differingKeys(olds.options, news.options)
+      ? // This option only follows from `backup`.
+        differingKeys(olds.options, news.options).filter((option) => option !== "binaryLog")
       : [toUserArgumentName(news, key)],
   );
 

@@ -52,7 +52,10 @@ function estimateAfterInterruption(runs: RunArguments[], olds: StoredCluster, ne
   if (fromState.refused && replacesServer(olds, news)) return fromState;
   const goal = withArgumentsOfRun(olds, runs.at(-1)!);
   const known = membersPossiblyInCluster(goal.members, runs, news.members);
-  const fromGoal = planFromStoredState({ ...goal, known, seen: {}, unreached: [], flavors: {}, images: {} }, news);
+  const fromGoal = planFromStoredState(
+    { ...goal, known, seen: {}, unreached: [], flavors: {}, images: {}, restored: "assumed" },
+    news,
+  );
   const shown = [fromGoal, fromState].find(({ lines, refused }) => !refused && lines.length > 0);
   const warnings = fromState.refused ? [`warning: the run may be ${fromState.refused.message}`] : [];
   return { steps: [...fromState.steps, ...fromGoal.steps], lines: [...warnings, ...(shown?.lines ?? [])] };

@@ -18,6 +18,7 @@ import { errorMessage } from "../errors";
 import { memberNamesOf } from "../planning/spec";
 import { defaultCaNames, checkCaListChange } from "../security/authorities";
 import { isSshKeyChanging } from "../security/sshKeys";
+import { validateBackupArguments } from "./backups";
 import { checkMisspeltSettings } from "./unknownSettings";
 import { toUserArgumentName, failuresWithArgumentNames } from "./messages";
 
@@ -67,7 +68,7 @@ function schemaFailures(news: RawProperties): Failures {
     rootPassword: inputsSchema.shape.rootPassword,
     formerPasswords: inputsSchema.shape.formerPasswords,
   };
-  return Object.entries(schemas).flatMap(([part, schema]) => {
+  const failures = Object.entries(schemas).flatMap(([part, schema]) => {
     // An omitted password is generated, or kept from the previous run.
     if (hasUnknown(news[part]) || (part === "rootPassword" && news[part] === undefined)) return [];
     return validationFailuresOf(schema, news[part]).map(({ property, reason: why }) => ({
@@ -75,6 +76,7 @@ function schemaFailures(news: RawProperties): Failures {
       reason: why,
     }));
   });
+  return [...failures, ...validateBackupArguments(news)];
 }
 
 /** Rejects a password that appears more than once across `rootPassword` and `formerPasswords`. */

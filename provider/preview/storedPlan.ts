@@ -1,4 +1,6 @@
 import { defaultCaNames, restoreOmittedCaNames } from "../security/authorities";
+import type { BackupHistory } from "../document/backup";
+import { backupHistoryAfter, desiredBackupsOf } from "../document/backupHistory";
 import type { InputsForPlanning } from "../document/changes";
 import { buildDesiredState } from "../core/desired";
 import { planCluster } from "../core/plan";
@@ -41,7 +43,8 @@ export type StoredCluster = Pick<
   Outputs,
   "datastore" | "members" | "options" | "authorities" | "servers" | "state" | "known" | "seen" | "unreached"
 > &
-  Partial<Pick<Outputs, "flavors" | "images" | "notRebuildable" | "formerKeys" | "revision">> &
+  Partial<Pick<Outputs, "flavors" | "images" | "notRebuildable" | "formerKeys" | "revision" | "backup">> &
+  BackupHistory &
   Passwords;
 
 /** A change from the stored state to the desired inputs, with lists of the members before and after it. */
@@ -77,9 +80,10 @@ export function planFromStoredState(olds: StoredCluster, news: InputsForPlanning
 
 /** Returns the steps that create a cluster on new servers. */
 export function planClusterCreation(document: InputsForPlanning): Step[] {
-  const { members, authorities } = document;
+  const { members, authorities, restoreFrom } = document;
+  const backups = desiredBackupsOf({ ...document, ...(restoreFrom && { restoring: true }) });
   const datastore = datastoreByName(document.datastore);
-  const desired = buildDesiredState({ members, authorities, options: knownOptions(document) });
+  const desired = buildDesiredState({ members, authorities, options: knownOptions(document), backups });
   const observed = Object.fromEntries(desired.members.map((name) => [name, datastore.model.newServer]));
   return planCluster(datastore, desired, observed).steps;
 }
@@ -235,7 +239,9 @@ function statusesAfterVolumeLoss(
 function planWithCanary({ olds, news, wanted, replace }: Change, observed: Record<string, MemberStatus>): PreviewPlan {
   const datastore = datastoreByName(news.datastore);
   const pending = findPendingServerChanges(wanted, storedFlavorsAndImages(news.members, olds), news.servers);
-  const desired = buildDesiredState({ ...news, options: knownOptions(news) }, { pending, replace });
+  const { restoring } = backupHistoryAfter(olds, [news]);
+  const backups = desiredBackupsOf({ ...news, restoring });
+  const desired = buildDesiredState({ ...news, options: knownOptions(news), backups }, { pending, replace });
   // A change that would be refused after its canary is refused before it.
   if (desired.canary) planCluster(datastore, { ...desired, canary: false }, observed);
   const { steps, deferred } = planCluster(datastore, desired, observed);

@@ -4,8 +4,11 @@ import type { NovaClient } from "../cloud/nova";
 import { hostKeysAfterRebuild, type ImageChange, type StoredServerImages } from "../cloud/rebuilds";
 import { listAuthorities } from "../security/bundle";
 import { datastoreByName } from "../datastores";
+import { pickFields } from "../member/model";
 import type { RunContext } from "../member/runContext";
 import { GuestConnections } from "../guest/guests";
+import type { BackupHistory } from "../document/backup";
+import { desiredBackupsOf } from "../document/backupHistory";
 import { optionsWithDefaults, type Inputs, type Outputs } from "../document/inputs";
 import { requestedVolumeOf } from "../document/volumes";
 import { acceptedPasswordsOf } from "../security/passwords";
@@ -46,7 +49,7 @@ export function acceptRebuiltHostKeys(
  * record the servers' images, so it must also call `acceptRebuiltHostKeys`.
  */
 export function connectToCluster(
-  source: Inputs | Outputs,
+  source: (Inputs & BackupHistory) | Outputs,
   { leaving, pins, former = [], seconds, log }: ConnectionOptions,
 ) {
   const run = randomUUID();
@@ -80,12 +83,14 @@ export function connectToCluster(
       recovery: source.recovery,
       rollout: source.rollout,
       state: source.state,
+      backups: desiredBackupsOf(source),
       volumeSizes: Object.fromEntries(
         [...source.members, ...leaving].map(({ name }) => [name, requestedVolumeOf(source.servers, name).size]),
       ),
     },
     passwords: acceptedPasswordsOf(source),
     authority: source.authority,
+    ...pickFields(source, ["backup", "backupId", "restoreFrom"]),
     rollout: {},
     guest: guests.reach,
   };

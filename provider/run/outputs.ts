@@ -1,5 +1,7 @@
+import type { BackupStatus } from "../backup/support";
 import { toStoredStatuses } from "../core/predict";
 import type { AnyDatastore } from "../datastores/datastore";
+import type { BackupHistory } from "../document/backup";
 import type { RawProperties } from "../document/changes";
 import type { Outputs } from "../document/inputs";
 import { toPlainJson } from "../document/unknowns";
@@ -29,6 +31,17 @@ export function mergeMemberStatuses(
   };
 }
 
+/** Moves the record of a finished restore from the members' statuses into the cluster's history. */
+function withRestoreResult(history: BackupHistory, seen: Outputs["seen"]) {
+  const statuses = Object.entries(seen as Record<string, BackupStatus>);
+  const finished = statuses.find(([, { restore }]) => restore?.done.includes("finish-restore"))?.[1].restore;
+  if (!finished) return { history, seen };
+  return {
+    history: { ...history, restoring: undefined, restored: finished.summary },
+    seen: Object.fromEntries(statuses.map(([name, status]) => [name, { ...status, restore: undefined }])),
+  };
+}
+
 /** Returns the outputs that Pulumi stores after a run. `known` lists the members that exist or may still exist. */
 export async function buildClusterOutputs(
   run: ClusterUpdateRun,
@@ -37,13 +50,15 @@ export async function buildClusterOutputs(
   observation: StoredMemberStatuses,
 ): Promise<RawProperties> {
   const { raw, news, olds, former, guests, cloud, machines } = run;
+  const { seen, history } = withRestoreResult(run.history, observation.seen);
   return toPlainJson({
     ...raw,
+    ...history,
     unfinished: undefined,
     stateVersion: 1,
     status,
     known,
-    seen: Object.fromEntries(memberNamesOf({ members: known }).map((name) => [name, observation.seen[name]])),
+    seen: Object.fromEntries(memberNamesOf({ members: known }).map((name) => [name, seen[name]])),
     unreached: observation.unreached,
     ...machines.given,
     warnings: await placementWarnings(news, cloud, olds?.warnings),

@@ -3,6 +3,8 @@ import { storedFlavorsAndImages, ServerUpdater } from "../cloud/serverUpdater";
 import type { NovaClient } from "../cloud/nova";
 import { datastoreByName } from "../datastores";
 import type { AnyDatastore } from "../datastores/datastore";
+import type { BackupHistory } from "../document/backup";
+import { backupHistoryAfter } from "../document/backupHistory";
 import type { RawProperties } from "../document/changes";
 import { inputsSchema, parseOrThrow, type Inputs, type Outputs } from "../document/inputs";
 import { stateAfterInterruptedRuns, interruptedRuns, membersPossiblyInCluster } from "../document/journal";
@@ -18,6 +20,7 @@ export interface ClusterUpdateRun {
   raw: RawProperties;
   news: Inputs;
   olds?: Outputs;
+  history: BackupHistory;
   datastore: AnyDatastore;
   /** The members that are being removed: they are no longer desired, but may still exist. */
   leaving: Member[];
@@ -38,12 +41,17 @@ export function createClusterUpdateRun(raw: RawProperties, stored?: Outputs): Cl
   const keysOfRuns = { access: news.access, formerKeys: runs.map(({ privateKey }) => privateKey) };
   const former = previousPrivateKeys(news.access.privateKey, olds ?? keysOfRuns);
   const cloud = createLazyNovaClient(news);
-  const { guests, cluster } = connectToCluster(news, { leaving, pins: olds?.pins ?? {}, former, log: console.log });
+  const history = backupHistoryAfter(olds, [...runs, news]);
+  const { guests, cluster } = connectToCluster(
+    { ...news, ...history },
+    { leaving, pins: olds?.pins ?? {}, former, log: console.log },
+  );
   const machines = new ServerUpdater(news.members, news.servers, storedFlavorsAndImages(news.members, olds), cloud);
   return {
     raw,
     news,
     olds,
+    history,
     datastore: datastoreByName(news.datastore),
     leaving,
     former,

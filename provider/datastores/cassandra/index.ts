@@ -1,6 +1,7 @@
 import type { Datastore } from "../datastore";
 import { dataPath } from "./configuration";
 import { actionApprovalRules } from "./approval";
+import { backupSupport } from "./backup/support";
 import { statusWithPendingChange } from "./change";
 import { findUnknownSettings } from "./unknownSettings";
 import { hostRequirements } from "./requirements";
@@ -28,5 +29,6 @@ export const cassandra: Datastore<Options, Status, Action> = {
   plan: planClusterChanges,
   disruption: { maxUnavailable: maxUnavailableMembers },
   actions: { handlers: handlersByAction, approval: actionApprovalRules },
+  backup: backupSupport,
   cli: { dataDirectory: dataPath, report: reportMemberStatus, command: runCqlCommand, stdinCommand: cqlStdinCommand },
 };

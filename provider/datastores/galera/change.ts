@@ -1,6 +1,7 @@
 import { fillInMissingVersion } from "../../planning/versions";
 import { differingKeys } from "../../document/unknowns";
 import type { ArgumentChange } from "../datastore";
+import { binaryLogName } from "./settings/binaryLog";
 import { optionNeedsRestart } from "./settings/dynamic";
 import type { Options } from "./options";
 import { splitProviderOptions } from "./settings/providerOptions";
@@ -38,8 +39,8 @@ function withPendingConfiguration(status: Status, { members, options }: Argument
 }
 
 /** Maps each option name to its normalized option file line, so that two spellings of a setting compare equal. */
-function normalizedSettings({ configuration }: Options): Record<string, string> {
-  const { settings, parts } = splitProviderOptions(configuration);
+function normalizedSettings({ configuration, binaryLog }: Options): Record<string, string> {
+  const { settings, parts } = splitProviderOptions({ ...configuration, ...(binaryLog && { log_bin: binaryLogName }) });
   return Object.fromEntries([
     ...settings.map(([key, value]) => [
       optionNameWithoutPrefixes(key),

@@ -1,6 +1,7 @@
 import type { Datastore } from "../datastore";
 import { dataPath } from "./settings/configuration";
 import { actionApprovalRules } from "./approval";
+import { backupSupport } from "./backup/support";
 import { checkRoomForLogs } from "./capacity";
 import { statusWithPendingChange } from "./change";
 import { tuningProfile } from "./settings/tuning";
@@ -39,6 +40,7 @@ export const galera: Datastore<Options, Status, Action> = {
     approval: actionApprovalRules,
     pauseRecovery: pauseAutomaticRecovery,
   },
+  backup: backupSupport,
   cli: {
     dataDirectory: dataPath,
     report: reportMemberStatus,

@@ -7,6 +7,7 @@ import {
   tuningSchema,
   upgradeTriggerSchema,
 } from "../options";
+import { conflictsWithBinaryLog } from "./settings/binaryLog";
 import { isRemovedOption } from "./settings/removedOptions";
 import { perconaVersions, validatePerconaSetting } from "./vendors/perconaOptions";
 import { providerOptionsSettingName, validateProviderOptions } from "./settings/providerOptions";
@@ -161,6 +162,8 @@ export const optionsSchema = z
       .string(sizeError)
       .regex(/^[1-9]\d*[MG]$/, sizeError)
       .optional(),
+    /** Set if the cluster's backups have point-in-time recovery. */
+    binaryLog: z.literal(true).optional(),
     configuration: z
       .record(
         z
@@ -219,6 +222,15 @@ export const optionsSchema = z
         code: "custom",
         path: ["configuration", key],
         message: `cannot be set, because MariaDB ${desiredVersion} no longer has this option and would not start. Remove it`,
+      });
+  })
+  .superRefine(({ binaryLog, configuration }, context) => {
+    for (const key of Object.keys(configuration).filter((option) => binaryLog && conflictsWithBinaryLog(option)))
+      context.addIssue({
+        code: "custom",
+        path: ["configuration", key],
+        message:
+          "cannot be set, because point-in-time recovery manages the binary log. Remove it, or set backup.pointInTimeDays to 0",
       });
   })
   .superRefine(({ vendor, version, configuration }, context) => {

@@ -1,6 +1,7 @@
 import type { Datastore } from "../datastore";
 import { dataPath } from "./settings/configuration";
 import { actionApprovalRules } from "./approval";
+import { backupSupport } from "./backup/support";
 import { checkDataFitsInMemory } from "./capacity";
 import { statusWithPendingChange } from "./change";
 import { tuningProfile } from "./settings/tuning";
@@ -31,5 +32,6 @@ export const redis: Datastore<Options, Status, Action> = {
   plan: planClusterChanges,
   disruption: { maxUnavailable: maxUnavailableMembers, checkReplaceable: checkServersCanBeReplaced },
   actions: { handlers: handlersByAction, approval: actionApprovalRules },
+  backup: backupSupport,
   cli: { dataDirectory: dataPath, report: reportMemberStatus, command: runCliCommand },
 };

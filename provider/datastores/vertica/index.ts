@@ -1,6 +1,7 @@
 import type { Datastore } from "../datastore";
 import { databasePath } from "./layout";
 import { actionApprovalRules } from "./approval";
+import { backupSupport } from "./backup/support";
 import { statusWithPendingChange } from "./change";
 import { hostRequirements } from "./requirements";
 import { memberStatusModel } from "./model";
@@ -27,6 +28,7 @@ export const vertica: Datastore<Options, Status, Action> = {
   plan: planClusterChanges,
   disruption: { maxUnavailable: maxUnavailableMembers },
   actions: { handlers: handlersByAction, approval: actionApprovalRules },
+  backup: backupSupport,
   cli: {
     dataDirectory: databasePath,
     report: reportMemberStatus,

@@ -4,6 +4,7 @@ import type { Datastore } from "../../../provider/datastores/datastore";
 import type { RunContext } from "../../../provider/member/runContext";
 import { defaultStatusModel, readyHostStatus, unreachableStatus } from "../../../provider/member/model";
 import type { UnobservedMemberStatus, CommonHostStatus } from "../../../provider/member/status";
+import { backupSupport } from "../../../provider/datastores/galera/backup/support";
 import { hostRequirements } from "../../../provider/datastores/galera/requirements";
 import { optionsSchema, type Options } from "../../../provider/datastores/galera/options";
 import { StepFailed } from "../../../provider/errors";
@@ -64,6 +65,7 @@ function memory(start: Record<string, Word>) {
       volatileFields: () => [],
     },
     disruption: { maxUnavailable: () => ({ most: 1, because: "" }) },
+    backup: backupSupport,
     cli: { dataDirectory: "/data", report: async () => ({ role: "in", state: "in" }), command: async () => "" },
     beforeEnd: (async () => undefined) as (step: Action, name: string) => Promise<void>,
     observe: async (_, { name }) => {

@@ -6,6 +6,7 @@ import type { CertificateAuthority } from "../../../document/inputs";
 import { escapeMariadbValue, renderTemplate, requireSafeConfigValue } from "../../../member/template";
 import type { UpgradablePackages } from "../../../member/upgrade";
 import type { Member, ClusterSpec } from "../../../planning/spec";
+import { binaryLogSettings } from "./binaryLog";
 import { galeraGroupName, mayKeepLongGaleraGroupName } from "./groupName";
 import type { Options } from "../options";
 import { splitProviderOptions } from "./providerOptions";
@@ -94,7 +95,10 @@ export function renderOptionsFile(
   currentText = "",
 ): string {
   const { owner, options, members } = spec;
-  const { settings, parts } = splitProviderOptions(options.configuration);
+  const { settings, parts } = splitProviderOptions({
+    ...options.configuration,
+    ...(options.binaryLog && binaryLogSettings(self.name)),
+  });
   const currentLines = new Set(currentText.split("\n"));
   const keepsGroup =
     mayKeepLongGaleraGroupName(spec) && currentLines.has(verbatimOptionLine("wsrep_cluster_name", owner.cluster));

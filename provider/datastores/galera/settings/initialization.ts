@@ -75,6 +75,12 @@ const lookupIn =
   (name) =>
     Object.entries(configuration).findLast(([key]) => optionNameWithoutPrefixes(key) === name)?.[1];
 
+/** Returns the values of the options that are fixed at initialization. */
+export const immutableSettingsOf = (options: Pick<Options, "configuration">): Record<string, string | number> =>
+  Object.fromEntries(
+    Object.keys(immutableDefaults).map((name) => [name, normalizedValue(name, lookupIn(options)(name))]),
+  );
+
 /**
  * Returns an error message if the new `configuration` changes an option that cannot change once the cluster has data,
  * such as `innodb_page_size`.
