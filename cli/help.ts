@@ -120,6 +120,7 @@ JSON output (later versions may add keys, but will not change these):
     }],
     "plan": [string],         the steps that the next run would perform
     "warnings": [string],
+    "backups": {...}|null,    as \`backups --json\` prints a cluster
     "wrong": [{               the problems
       "member": string|null,  null for a problem of the whole cluster
       "what",                 a description of the problem
@@ -144,4 +145,30 @@ copies the data from the other members, or refuses if that would not be safe.
 
 Exit codes:
   0  success
+  2  the command failed`;
+
+export const backupHelp = `
+The cluster needs the argument \`backup\`. The members take the backup, so it goes
+on after Ctrl-C. It is kept for backup.keep.daily days.
+
+Exit codes:
+  0  the backup is complete and recorded
+  2  the backup or the command failed`;
+
+export const backupsHelp = `
+Reads the store through a member. The size is that before compression. Use a
+name, or a time within a restorable period, as restoreFrom.at.
+
+JSON output (later versions may add keys, but will not change these):
+  {"clusters": [{
+    "name", "location", "isBackupPending",
+    "backups": [{"name", "time", "reason", "bytes", "seconds",
+                 "verified": time|null, "damage": string|null}],
+    "windows": [{"from", "until"}],
+    "problems": [{"member": string|null, "what"}]
+  }]}
+
+Exit codes:
+  0  nothing has failed or is overdue
+  1  a backup, a log or a verification has failed or is overdue
   2  the command failed`;

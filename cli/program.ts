@@ -2,8 +2,9 @@ import { readFileSync } from "node:fs";
 import type { Readable, Writable } from "node:stream";
 import { Command, CommanderError, InvalidArgumentError } from "commander";
 import { errorMessage } from "../provider/errors";
+import { backUpCluster, clustersWithBackups, describeBackup, formatBackups, listClusterBackups } from "./backups";
 import { runStatement, streamStatements } from "./client";
-import { clientHelp, logsHelp, setAsideHelp, sshHelp, statusHelp, unlockHelp } from "./help";
+import { backupHelp, backupsHelp, clientHelp, logsHelp, setAsideHelp, sshHelp, statusHelp, unlockHelp } from "./help";
 import { printDatabaseLogs, type PrintLogsOptions } from "./logs";
 import { addPreviewComment } from "./previewComment";
 import { setDataAside } from "./setAside";
@@ -44,7 +45,7 @@ export async function runCli(args: string[], terminal: Terminal): Promise<number
   const log = (line: string) => void error.write(`${line}\n`);
   const program = new Command(name)
     .description(
-      "Inspect the database clusters of a Pulumi stack. Addresses and keys are read from the stack, so no setup is needed. Only `unlock --force`, `set-aside` and what you run with `client` or `ssh` change anything.",
+      "Inspect the database clusters of a Pulumi stack. Addresses and keys are read from the stack, so no setup is needed. Only `backup`, `unlock --force`, `set-aside` and what you run with `client` or `ssh` change anything.",
     )
     .version(packageVersion())
     .configureOutput({ writeOut: (help) => out.write(help), writeErr: (help) => error.write(help) })
@@ -58,7 +59,18 @@ export async function runCli(args: string[], terminal: Terminal): Promise<number
       .option("--stack <name>", "name of the stack (default: the selected stack)");
 
   const context: CommandContext = { ...terminal, command, print: (lines) => out.write(`${lines}\n`), log, code: 0 };
-  for (const add of [addStatus, addLogs, addClient, addSsh, addUnlock, addSetAside, addPreviewComment]) add(context);
+  for (const add of [
+    addStatus,
+    addLogs,
+    addClient,
+    addSsh,
+    addBackup,
+    addBackups,
+    addUnlock,
+    addSetAside,
+    addPreviewComment,
+  ])
+    add(context);
   try {
     await program.parseAsync(args, { from: "user" });
     return context.code;
@@ -139,6 +151,32 @@ function addSsh(context: CommandContext): void {
         log(describeFailure(failure));
         context.code = sshFailedExitCode;
       }
+    });
+}
+
+function addBackup({ command, print, log }: CommandContext): void {
+  command("backup", "take a backup now, and wait until it is complete")
+    .argument("<cluster>", "name of the cluster, such as orders")
+    .option("--json", "print the result as JSON")
+    .addHelpText("after", backupHelp)
+    .action(async (cluster: string, { json, ...where }: StackLocation & { json?: boolean }) => {
+      const [state] = clustersWithBackups(await readClusters(where, cluster));
+      const backup = await backUpCluster(state!, log);
+      print(json ? JSON.stringify(backup, null, 2) : describeBackup(backup));
+    });
+}
+
+function addBackups(context: CommandContext): void {
+  const { command, print, log } = context;
+  command("backups", "list the backups and the periods that can be restored")
+    .argument("[cluster]", "show only this cluster, such as orders")
+    .option("--json", "print the result as JSON")
+    .addHelpText("after", backupsHelp)
+    .action(async (cluster: string | undefined, { json, ...where }: StackLocation & { json?: boolean }) => {
+      const states = clustersWithBackups(await readClusters(where, cluster));
+      const clusters = await Promise.all(states.map((state) => listClusterBackups(state, log)));
+      print(json ? JSON.stringify({ clusters }, null, 2) : clusters.map(formatBackups).join("\n\n"));
+      context.code = clusters.every(({ problems }) => problems.length === 0) ? 0 : 1;
     });
 }
 

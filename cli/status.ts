@@ -1,3 +1,4 @@
+import { reportBackups, type BackupReport } from "../provider/backup/report";
 import { buildDesiredState } from "../provider/core/desired";
 import { planCluster } from "../provider/core/plan";
 import { datastoreByName } from "../provider/datastores";
@@ -31,6 +32,8 @@ export interface ClusterStatus {
   plan: string[];
   /** The violations of `locality` and `availabilityZones` that the last run or refresh found. */
   warnings: string[];
+  /** Null if the cluster has no backups, or is stopped. */
+  backups: BackupReport | null;
   wrong: HealthProblem[];
 }
 
@@ -88,11 +91,18 @@ export async function inspectCluster(
       leaseHolders.some(Boolean) ? { lines: [] } : planNextRun(datastore, { ...cluster, passive: true }, state),
     );
     const inspections = members.map((member) => inspectMember({ datastore, cluster, state, where }, member));
-    const [observed, leaseHolders, next] = await Promise.all([Promise.all(inspections), holders, nextPlan]);
+    const report = state.backup && state.state !== "stopped" ? reportBackups(datastore.backup, cluster) : null;
+    const [observed, leaseHolders, next, backups] = await Promise.all([
+      Promise.all(inspections),
+      holders,
+      nextPlan,
+      report,
+    ]);
     const underWay = leaseHolders.find(Boolean) ?? null;
     const wrong = [
       ...observed.flatMap((each) => each.wrong),
       ...clusterProblems(state, next, underWay !== null, where),
+      ...backupProblems(state, backups, where),
     ];
     return {
       name: state.owner.cluster,
@@ -102,6 +112,7 @@ export async function inspectCluster(
       members: observed.map(({ status }) => status),
       plan: next.lines,
       warnings: state.warnings ?? [],
+      backups,
       wrong,
     };
   } finally {
@@ -137,6 +148,16 @@ function clusterProblems(
       next: `${pulumi("refresh")} && ${pulumi("up")}`,
     });
   return wrong;
+}
+
+function backupProblems(state: Outputs, backups: BackupReport | null, where: StackLocation): HealthProblem[] {
+  const journal = "journalctl -n 30 -u datastores-backup -u datastores-ship-logs";
+  const list = sh`npx pulumi-openstack-datastores backups ${[state.owner.cluster, ...stackSelectionFlags(where)]}`;
+  return (backups?.problems ?? []).map(({ member, what }) => ({
+    member,
+    what,
+    next: member === null ? list : sshCommandLine({ state, where }, member, journal),
+  }));
 }
 
 /** Returns the steps that the next `pulumi up` would perform, or the reason why it would be refused. */
@@ -217,7 +238,11 @@ function memberProblems(
 }
 
 /** Returns a command line that the user can copy to run a command on a member as root. */
-function sshCommandLine({ state, where }: InspectionContext, member: string, command: string): string {
+function sshCommandLine(
+  { state, where }: Pick<InspectionContext, "state" | "where">,
+  member: string,
+  command: string,
+): string {
   const asRoot = state.access.user === "root" ? command : `sudo ${command}`;
   return sh`npx pulumi-openstack-datastores ssh ${[member, ...stackSelectionFlags(where), "--", asRoot]}`;
 }

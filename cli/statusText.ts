@@ -7,9 +7,15 @@ type Style = Parameters<typeof styleText>[0];
 /** Replaces control characters with spaces, so that a member's output cannot send escape codes to the terminal. */
 export const stripControlCharacters = (value: string): string => value.replace(/\p{Cc}+/gu, " ");
 
+function summarizeBackups({ backups, windows }: NonNullable<ClusterStatus["backups"]>): string {
+  const [newest, window] = [backups.at(-1), windows.at(-1)];
+  if (!newest) return "no backup yet";
+  return [`last backup: ${newest.time}`, window && `restorable until ${window.until}`].filter(Boolean).join("; ");
+}
+
 /** Formats a cluster's status for the terminal: a table of members, then each problem with its suggested command. */
 export function formatClusterStatus(
-  { name, datastore, well, underWay, members, warnings, wrong }: ClusterStatus,
+  { name, datastore, well, underWay, members, warnings, backups, wrong }: ClusterStatus,
   colours: boolean,
 ): string {
   const paint = (style: Style, value: string) =>
@@ -33,6 +39,7 @@ export function formatClusterStatus(
     formatTable(headings, members.map(row), "state"),
     "",
   ];
+  if (backups?.location) lines.push(summarizeBackups(backups));
   if (underWay !== null) lines.push(paint("yellow", `a run is changing this cluster: ${underWay}`));
   for (const warning of warnings) lines.push(`${paint("yellow", "!")} ${stripControlCharacters(warning)}`);
   for (const { what, next } of wrong) {

@@ -367,6 +367,7 @@ describe("status", () => {
       datastore: "galera",
       well: false,
       underWay: evil,
+      backups: null,
       plan: [],
       warnings: [],
       wrong: [{ member: "orders-1", what: evil, next: null }],
