@@ -28,6 +28,15 @@ describe("a joining Cassandra member", () => {
     );
   });
 
+  it("is not started while the other members may still ignore its last attempt", async () => {
+    const { ring, done } = servers({ ...down, answers: { InactiveEnterTimestampMonotonic: "40" } });
+    await rejects(
+      fast(() => joinRing(ring, member("db-2"), step)),
+      /to forget the last attempt of db-2 to join; last seen: 60 s remain/,
+    );
+    doesNotMatch(done(), /systemctl start/);
+  });
+
   it("allocates tokens for replication factor 2 only in a ring with two racks", async () => {
     const toldIn = async (rack: string) => {
       const { ring, done } = servers({ ...failed, rack }, { "systemctl stop": down, "systemctl start": normal });

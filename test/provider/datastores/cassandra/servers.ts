@@ -32,6 +32,7 @@ export function servers(first: Server, effects: Record<string, Partial<Server>> 
   const done: string[] = [];
   const status = () => line("db-1", "UN") + (second.letters ? line("db-2", second.letters, second.rack) : "");
   const answersOf = ({ mode, unit, answers }: Server): Record<string, string | Error> => ({
+    InactiveEnterTimestampMonotonic: "3600",
     "blkid -p": "disk=blank\n",
     "nodetool netstats": `Mode: ${mode}\nNot sending any streams.\n`,
     "nodetool status": status(),
