@@ -414,8 +414,10 @@ describe("GaleraCluster", () => {
     deepEqual(of(most.registered, "Cluster")[0]!.options.additionalSecretOutputs.sort(), [
       "access",
       "authority",
+      "backup",
       "formerKeys",
       "formerPasswords",
+      "restoreFrom",
       "rootPassword",
     ]);
   });

@@ -21,6 +21,8 @@ describe("the plugin's schema", () => {
       "Bastion.hostKey",
       "CassandraCluster.numTokens",
       "Packages.key",
+      "S3.accessKey",
+      "Swift.applicationCredentialId",
     ]);
   });
 
