@@ -176,7 +176,9 @@ class Database(Datastore):
                     # The client also prints the statement, which may contain a password.
                     errors = re.findall(r"^ERROR .*?(?= near '|$)", applier.messages(), re.MULTILINE)
                     raise Failure(f"cannot replay the logs: {last_lines(chr(10).join(errors))}")
-                decoder.check()
+                # mariadb-binlog fails on a log without events.
+                if replay.count:
+                    decoder.check()
         remark = f"{replay.count} transactions replayed, up to GTID 0-1-{replay.last}"
         unlogged = f"; {replay.missing} more are in no log, because they failed or ran with sql_log_bin = 0"
         return remark + (unlogged if replay.missing else "")
