@@ -71,6 +71,11 @@ export class Writer {
     return first;
   }
 
+  /** Returns the time at which a row was acknowledged. */
+  timeOf(id: number): number {
+    return this.times[this.acknowledged.indexOf(id)]!;
+  }
+
   /** Stops tracking rows that are known to be lost. */
   forget(lost: { id: number }[]): void {
     const ids = new Set(lost.map(({ id }) => id));

@@ -20,7 +20,6 @@ import { unwrapped } from "../support/wire";
 
 const key = sshpk.generatePrivateKey("ed25519");
 const access = { user: "root", privateKey: key.toString("ssh-private") };
-const volumeSize = 8;
 
 interface Spec {
   datastore: string;
@@ -28,6 +27,8 @@ interface Spec {
   port: number;
   /** Returns the first options. The devcloud is up, so it can serve packages. */
   options(): Promise<object>;
+  /** The size of each volume in GiB. The default is 8. */
+  volumeSize?: number;
   hasVolume?(member: string): boolean;
 }
 
@@ -42,6 +43,10 @@ export class Cluster {
   private hypervisor!: BareGuests;
   private readonly guests = new Map<string, BareGuest>();
   private options: object = {};
+  /** Further inputs of the following runs, such as `backup`. */
+  arguments: object = {};
+  /** The cluster's name, with which the names of its members must begin. */
+  name = "db";
   private inputs: RawProperties | undefined;
   private outputs!: Outputs;
   private loggedAt: [line: string, time: number][] = [];
@@ -84,6 +89,11 @@ export class Cluster {
     return this.outputs.members.map(({ name }) => name);
   }
 
+  /** What Pulumi would store, and the command line would read. */
+  get state(): Outputs {
+    return this.outputs;
+  }
+
   /** The output of the last run. */
   get log(): string {
     return this.loggedAt.map(([line]) => line).join("\n");
@@ -111,12 +121,13 @@ export class Cluster {
     this.options = { ...this.options, ...options };
     const checked = await lifecycle.check(this.inputs, {
       datastore: this.spec.datastore,
-      owner: { ...news.owner, cluster: "db" },
+      owner: { ...news.owner, cluster: this.name },
       members: await Promise.all(names.map((name) => this.guests.get(name) ?? this.boot(name))),
       options: this.options,
-      servers: { ...news.servers, volumeSize },
+      servers: { ...news.servers, volumeSize: this.spec.volumeSize ?? 8 },
       access,
       deletionProtection: true,
+      ...this.arguments,
     });
     deepEqual(checked.failures, []);
     const inputs = unwrapped(checked.inputs);
@@ -125,7 +136,7 @@ export class Cluster {
       this.loggedAt.push([line, Date.now()]);
       if (process.env.VERBOSE) console.error(line);
     }).mock;
-    const run = this.inputs ? lifecycle.update("db", this.outputs, inputs) : lifecycle.create(inputs);
+    const run = this.inputs ? lifecycle.update(this.name, this.outputs, inputs) : lifecycle.create(inputs);
     const { outs } = await run
       .catch((error: Error & { properties?: Outputs }) => {
         // Pulumi stores the partial state of a failed run.
@@ -142,20 +153,50 @@ export class Cluster {
       .join("; ");
   }
 
+  /** Stops the client, and returns the ids of its acknowledged writes. */
+  async stopWriting(): Promise<number[]> {
+    const { writer } = this.client!;
+    await writer.end();
+    this.client = undefined;
+    return writer.soFar();
+  }
+
+  /** The client that is writing. */
+  get writer(): Writer {
+    return this.client!.writer;
+  }
+
+  /** Does what `pulumi destroy` does with an unprotected cluster. The next run creates a new cluster. */
+  async destroy(): Promise<void> {
+    await lifecycle.remove(this.name, { ...this.outputs, deletionProtection: false });
+    await this.loseEverything();
+  }
+
+  /** Kills all members at once, and discards their volumes and the state. */
+  async loseEverything(): Promise<void> {
+    await Promise.all([...this.guests.keys()].map((name) => this.delete(name)));
+    this.inputs = undefined;
+  }
+
   /** Creates a cluster of one member, and checks that no client can connect to it before the step `secure` begins. */
   async createBehindClosedPort(): Promise<string> {
     const { address } = await this.boot("db-1");
     const run = this.up(["db-1"]);
     const openedAt = await firstConnectionDuring(run, address, this.spec.port);
-    const securedAt = this.loggedAt.find(([line]) => /step \S+ secure db-1$/.test(line))![1];
+    const securedAt = this.timeOfStep("secure");
     ok(openedAt > securedAt, `the port was open ${securedAt - openedAt} ms before the step secure`);
     return run;
+  }
+
+  /** Returns the time at which a step of the last run began. */
+  timeOfStep(action: string): number {
+    return this.loggedAt.find(([line]) => new RegExp(`step \\S+ ${action} `).test(line))![1];
   }
 
   /** Does what `pulumi refresh` does. */
   async refresh(): Promise<void> {
     const log = mock.method(console, "log").mock;
-    this.outputs = unwrapped((await lifecycle.read("db", this.outputs).finally(() => log.restore())).props);
+    this.outputs = unwrapped((await lifecycle.read(this.name, this.outputs).finally(() => log.restore())).props);
   }
 
   /** Runs the command `set-aside`, and refreshes. */
@@ -173,8 +214,9 @@ export class Cluster {
     return output;
   }
 
-  private async boot(name: string): Promise<BareGuest> {
-    const { hasVolume = () => true } = this.spec;
+  /** Boots a guest for a member of a later run. */
+  async boot(name: string): Promise<BareGuest> {
+    const { hasVolume = () => true, volumeSize = 8 } = this.spec;
     const publicKey = key.toPublic().toString("ssh");
     const guest = await this.hypervisor.boot({ name, publicKey, volumeSize: hasVolume(name) ? volumeSize : 0 });
     this.guests.set(name, guest);

@@ -38,9 +38,10 @@ export class BareMongoDb extends Cluster {
     });
   }
 
-  private get driverAccess(): Access {
+  get driverAccess(): Access {
     const { password, endpoints, caCertificate } = this.access;
-    const target = this.datastore === "mongodb" ? `${endpoints[0]}/?` : `${endpoints.join()}/?replicaSet=db-rs&`;
+    const target =
+      this.datastore === "mongodb" ? `${endpoints[0]}/?` : `${endpoints.join()}/?replicaSet=${this.name}-rs&`;
     return { connectionString: `mongodb://admin:${encodeURIComponent(password)}@${target}tls=true`, caCertificate };
   }
 

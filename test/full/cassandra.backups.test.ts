@@ -1,0 +1,82 @@
+import { deepEqual, equal, match, rejects } from "node:assert/strict";
+import { backUp, password, s3Stores, untilVerified } from "../harness/backups";
+import { Client, driverOf } from "../harness/cassandra/client";
+import { packagesOf } from "../harness/cassandra/packages";
+import { shortenWaits } from "../harness/cassandra/waits";
+import { absent, Cluster, numbered } from "../steps/cluster";
+
+describe("backups of a Cassandra cluster, on real guests", function () {
+  const cluster = new Cluster(this, {
+    datastore: "cassandra",
+    port: 9042,
+    options: async () => ({ racks: ["a"], heap: "400M", ...(await packagesOf("5.0")) }),
+  });
+  this.timeout("20m");
+  before(shortenWaits);
+  let [to, acknowledged, dataCenter] = [{}, [] as number[], "dc1"];
+
+  async function cql(statements: string[], name = "admin", secret = cluster.access.password) {
+    const driver = driverOf({ ...cluster.access, dataCenter }, name, secret);
+    const results: string[] = [];
+    try {
+      for (const statement of statements) results.push(JSON.stringify((await driver.execute(statement)).rows ?? []));
+    } finally {
+      await driver.shutdown();
+    }
+    return results;
+  }
+
+  const queries = [
+    "SELECT id, name, place FROM written.people WHERE id IN (1, 2, 3)",
+    "SELECT id FROM written.people WHERE name = 'Zoë'",
+    'SELECT hits FROM written."Counts" WHERE id = 1',
+  ];
+  let answers: string[];
+
+  it("takes and verifies the first backup", async () => {
+    [to] = (await s3Stores()) as [object];
+    await cluster.up(numbered(3));
+    const client = await Client.start({ ...cluster.access, dataCenter });
+    await cluster.write(client, async (ids) => absent(ids, await client.ids()));
+    await cql([
+      "CREATE TYPE written.place (city text)",
+      "CREATE TABLE written.people (id int PRIMARY KEY, name text, dropped text, place frozen<place>)",
+      "CREATE INDEX ON written.people (name) USING 'sai'",
+      'CREATE TABLE written."Counts" (id int PRIMARY KEY, hits counter)',
+      'UPDATE written."Counts" SET hits = hits + 5 WHERE id = 1',
+      "INSERT INTO written.people (id, name, dropped, place) VALUES (1, 'Zoë', 'x', {city: 'Oslo'})",
+      "INSERT INTO written.people (id, name) VALUES (2, 'deleted')",
+      "CREATE ROLE web WITH PASSWORD = 'web-password' AND LOGIN = true",
+      "GRANT SELECT ON KEYSPACE written TO web",
+    ]);
+    cluster.arguments = { backup: { to, password } };
+    equal(await cluster.up(numbered(3)), "open-store db-1; schedule-backups db-1 db-2 db-3");
+    await untilVerified(cluster);
+  });
+
+  it("completes a backup while one of three members is down", async () => {
+    await cql(["ALTER TABLE written.people DROP dropped", "DELETE FROM written.people WHERE id = 2"]);
+    answers = await cql(queries);
+    await cluster.runOn("db-3", "systemctl stop cassandra");
+    acknowledged = cluster.writer.soFar();
+    await backUp(cluster);
+    equal(await cluster.runOn("db-1", "find /var/lib/datastore -name datastores-backup"), "");
+    await cluster.stopWriting();
+    await cluster.loseEverything();
+  });
+
+  it("restores into a smaller ring in another data center, with dropped columns, counters, indexes and roles", async () => {
+    const oldPassword = cluster.access.password;
+    [cluster.name, dataCenter] = ["new", "west"];
+    cluster.arguments = { restoreFrom: { to, password, cluster: "db" } };
+    match(
+      await cluster.up(["new-1", "new-2"], { dataCenter }),
+      /create-schema new-1; load new-1 new-2; create-indexes new-1/,
+    );
+    const client = await Client.start({ ...cluster.access, dataCenter });
+    deepEqual(absent(acknowledged, await client.ids().finally(() => client.end())), []);
+    deepEqual(await cql(queries, "web", "web-password"), answers);
+    await rejects(cql(queries, "admin", oldPassword), /incorrect/);
+    equal(await cluster.up(cluster.names), "");
+  });
+});
