@@ -1,7 +1,9 @@
+import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { cloudsYaml, down, checkHostRequirements, reserve, up } from "../devcloud";
-import { engine } from "../tools/engine";
+import execa from "execa";
+import { cloudsYaml, down, checkHostRequirements, objectStore, reserve, up } from "../devcloud";
+import { engine, type Engine } from "../tools/engine";
 import { members } from "./members";
 import { stack, type Stack } from "./stack";
 
@@ -34,24 +36,33 @@ async function part<T>(name: string, act: () => Promise<T>): Promise<T> {
   }
 }
 
+/** Creates a stack of the Galera example. The secrets go to `pulumi config` on standard input. */
+async function createStack(tools: Engine, name: string, secrets: Record<string, string>): Promise<Stack> {
+  const galera = await stack(tools, join(root, "examples/galera"), folder, name);
+  for (const [key, input] of Object.entries({ privateKey: readFileSync(galera.keyFile, "utf8"), ...secrets }))
+    await galera.pulumi(["config", "set", "--secret", key], { stdin: "pipe", input });
+  const values = ["volumeSize=2", "keepVolumes=false", "deletionProtection=false"];
+  await galera.pulumi(["config", "set-all", ...values.flatMap((value) => ["--plaintext", value])]);
+  return galera;
+}
+
+const show = (galera: Stack, ...args: string[]) => (pulumi = galera.pulumi(args, { stdio: "inherit" }));
+
+const cli = ({ name, program, env }: Stack, ...args: string[]) =>
+  execa("node", [join(root, "dist/cli/main.js"), ...args, "--stack", name], {
+    ...{ cwd: program, env, extendEnv: false },
+    stdio: "inherit",
+  });
+
 async function demo(): Promise<void> {
   const [tools] = await part("Install the tools and start OpenStack", () => both(engine(log), up(log)));
-  const galera = await stack(tools, join(root, "examples/galera"), folder, "demo");
-  const shown = (...args: string[]) => (pulumi = galera.pulumi(args, { stdio: "inherit" }));
-  await galera.pulumi(["config", "set", "--secret", "privateKey"], {
-    stdin: "pipe",
-    input: readFileSync(galera.keyFile, "utf8"),
-  });
-  await galera.pulumi([
-    "config",
-    "set-all",
-    "--plaintext",
-    "volumeSize=1",
-    "--plaintext",
-    "keepVolumes=false",
-    "--plaintext",
-    "deletionProtection=false",
-  ]);
+  const [access] = await objectStore(() => undefined);
+  const backups = {
+    backupStore: JSON.stringify({ s3: { ...access, bucket: "backups" } }),
+    backupPassword: randomBytes(18).toString("base64url"),
+  };
+  const galera = await createStack(tools, "demo", backups);
+  const shown = (...args: string[]) => show(galera, ...args);
   await part("pulumi up: three servers become one Galera cluster", () => shown("up", "--yes"));
   await part("Query the members", () => askMembers(galera));
   await part("pulumi preview: nothing to do", () => shown("preview", "--expect-no-changes"));
@@ -62,7 +73,16 @@ async function demo(): Promise<void> {
   await part("Query the members", () => askMembers(galera));
   await galera.pulumi(["config", "set", "members", "3"]);
   await part("pulumi up: two members leave, then their servers are deleted", () => shown("up", "--yes"));
-  await part("pulumi destroy", () => shown("destroy", "--yes"));
+  await part("Take a backup, and list all", () => cli(galera, "backup", "orders").then(() => cli(galera, "backups")));
+  await part("pulumi destroy, which takes a final backup", () => shown("destroy", "--yes", "--remove"));
+  await restore(await createStack(tools, "restored", backups));
+}
+
+/** Restores the destroyed cluster in a stack that knows only the store and the password. */
+async function restore(galera: Stack): Promise<void> {
+  await galera.pulumi(["config", "set", "restoreCluster", "orders"]);
+  await part("pulumi up: a new stack restores the backup", () => show(galera, "up", "--yes"));
+  await part("Read the restored order", () => cli(galera, "client", "orders-3", "SELECT * FROM shop.orders"));
 }
 
 /** Waits for both tasks even if one fails, because cleanup cannot start while the other is running. */
