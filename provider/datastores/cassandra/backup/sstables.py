@@ -6,12 +6,13 @@ import zlib
 from pathlib import Path
 
 import files
-from commands import last_lines, running
+from commands import last_lines, run, running
 from errors import Failure
 from files import Json
 
 # Indexes are built again after a restore. The table of contents lists their files, and is written again too.
 LEFT_OUT = re.compile(r".*-SAI\+.*|.*-SI_.*|.*-TOC\.txt|manifest\.json|schema\.cql")
+LIBRARIES = Path("/usr/share/cassandra")
 
 
 def collect(data: Path, tag: str, target: Path) -> None:
@@ -39,35 +40,26 @@ def check_digests(folder: Path) -> int:
     return len(paths)
 
 
+def module_options() -> list[str]:
+    """Returns the options with which the running server opens Java's modules. The loader needs the same."""
+    pid = run(["systemctl", "show", "--property=MainPID", "--value", "cassandra"]).strip()
+    if pid == "0":
+        raise Failure("Cassandra is not running")
+    command = Path("/proc", pid, "cmdline").read_text()
+    return [f"{name}={value}" for name, value in re.findall(r"\0(--add-(?:opens|exports))[=\0]([^\0]+)", command)]
+
+
 def load(options: Json, folder: Path) -> None:
     """
     Streams a table's files to the members that own their rows. It starts the class behind `sstableloader` from an
     argument file, because that script takes the password only on its command line.
     """
     login = options["logins"][0]
-    settings = Path("/etc/cassandra").glob("jvm[0-9]*-server.options")
-    modules = [
-        line.replace(" ", "=")
-        for path in settings
-        for line in path.read_text().splitlines()
-        if line.startswith("--add-")
-    ]
+    jars = [*LIBRARIES.glob("lib/*.jar"), *LIBRARIES.glob("*.jar")]
     arguments = [
-        *("-Xmx512m", "-XX:+UseSerialGC", *modules, "-Dlogback.configurationFile=/etc/cassandra/logback-tools.xml"),
-        *(
-            "-cp",
-            ":".join(
-                map(str, [*Path("/usr/share/cassandra").glob("lib/*.jar"), *Path("/usr/share/cassandra").glob("*.jar")])
-            ),
-        ),
-        *(
-            "org.apache.cassandra.tools.BulkLoader",
-            "--no-progress",
-            "--nodes",
-            options["address"],
-            "--conf-path",
-            options["yaml"],
-        ),
+        *("-Xmx512m", "-XX:+UseSerialGC", "-Dlogback.configurationFile=/etc/cassandra/logback-tools.xml"),
+        *(*module_options(), "-cp", ":".join(map(str, jars)), "org.apache.cassandra.tools.BulkLoader"),
+        *("--no-progress", "--nodes", options["address"], "--conf-path", options["yaml"]),
         *("--username", login["name"], f"--password={login['password']}", str(folder)),
     ]
     with tempfile.NamedTemporaryFile("w", dir=files.RUNTIME) as file:
