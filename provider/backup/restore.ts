@@ -23,12 +23,15 @@ function dataMembers({ support }: BackedUpDatastore, { spec }: RunContext): Memb
   return spec.members.filter(({ name }) => names.includes(name));
 }
 
-/** Chooses the backup, and checks that it fits the cluster. It changes nothing but the member's packages. */
+/**
+ * Chooses the backup, and checks that it fits the cluster. It changes nothing but the member's packages. The `selection`
+ * is JSON that must stay text, because JavaScript would round its 64-bit log positions.
+ */
 export async function findBackup(
   datastore: BackedUpDatastore,
   cluster: RunContext,
   member: Member,
-): Promise<{ summary: string }> {
+): Promise<{ summary: string; selection: string }> {
   const guest = await cluster.guest(member.name);
   await installProgram(guest, datastore.support);
   const volumeSize = Math.max(...Object.values(cluster.spec.volumeSizes ?? {}).map((size) => size ?? 0));
@@ -53,7 +56,7 @@ async function pinSelection(datastore: BackedUpDatastore, cluster: RunContext): 
   const pinned = members.filter((_, index) => copies[index]?.request === request);
   const selection = pinned[0]
     ? await (await cluster.guest(pinned[0].name)).probe(sh`cat ${selectionFile}`)
-    : JSON.stringify(await findBackup(datastore, cluster, members[0]!));
+    : (await findBackup(datastore, cluster, members[0]!)).selection;
   for (const { name } of members.filter((member) => !pinned.includes(member))) {
     const guest = await cluster.guest(name);
     await guest.run(sh`systemctl stop datastores-backup-job 2>/dev/null || true

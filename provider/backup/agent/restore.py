@@ -1,5 +1,6 @@
 """Finds the backup that `restoreFrom` names, and runs the steps of a restore. It never writes to the store."""
 
+import json
 from pathlib import Path
 
 import catalog
@@ -63,7 +64,7 @@ def open_source(source: Json, folder: str) -> Store:
 
 
 def find(job: Json) -> Json:
-    """Returns the selection for a restore, after checking that it fits the new cluster."""
+    """Returns the selection for a restore as text, after checking that it fits the new cluster."""
     source, settings = job["source"], job["settings"]
     folder = find_folder(source)
     store, database = open_source(source, folder), Database(settings)
@@ -83,7 +84,8 @@ def find(job: Json) -> Json:
         )
     until = chosen.get("time") or chosen.get("until") or (not chosen["logs"] and backup["time"])
     moment = f"as of {format_time(until)}" if until else f"up to {source['at']}"
-    return {**chosen, "folder": folder, "summary": f"backup {backup['name']} of {folder}, {moment}"}
+    summary = f"backup {backup['name']} of {folder}, {moment}"
+    return {"summary": summary, "selection": json.dumps({**chosen, "folder": folder, "summary": summary})}
 
 
 def run_step(job: Json) -> str | None:

@@ -92,7 +92,9 @@ def read_entries(paths: list[Path], after: int, last: int) -> Iterator[RawBSONDo
 
 def append(client: MongoClient, entries: Iterator[RawBSONDocument], start: int) -> int:
     """Inserts the entries that a standalone server's oplog lacks, and returns their number."""
-    present = {entry["ts"] for entry in oplog_of(client).find({"ts": {"$gt": timestamp_of(start)}}, {"ts": 1})}
+    present = {entry["ts"] for entry in oplog_of(client).find({"ts": {"$gte": timestamp_of(start)}}, {"ts": 1})}
+    if timestamp_of(start) not in present:
+        raise Failure("the copy's oplog lacks the entry at which the shipped entries begin")
     batch: list[RawBSONDocument] = []
     count = size = 0
 
