@@ -84,7 +84,7 @@ describe("faults of backups and restores, on a real MariaDB server", function ()
     await untilRunning("mariadb-backup");
     await signalStore("STOP");
     try {
-      await sql("UPDATE written.bulk SET text = RANDOM_BYTES(1000) WHERE id < 40000");
+      await sql("UPDATE written.bulk SET text = RANDOM_BYTES(1000) LIMIT 1000; DO SLEEP(0.2);".repeat(40));
       await until("the backup tool to end", async () => (await onMember("pgrep -x mariadb-backup || true")) === "");
       cluster.writer.fared();
       await new Promise((resolve) => setTimeout(resolve, 5000));

@@ -15,7 +15,7 @@ VERSIONS = {
     "8.4": "xtrabackup version 8.4.0-1 based on MySQL server 8.4.0 Linux (x86_64) (revision id: stand-in)",
 }
 SAME = """backup prepare copy_back move_back target_dir stream parallel galera_info slave_info datadir incremental_dir
-incremental_basedir extra_lsndir tmpdir use_memory force_non_empty_directories""".split()
+incremental_basedir extra_lsndir log_copy_interval tmpdir use_memory force_non_empty_directories""".split()
 # How it would log in, which the stand-in does its own way, and what needs nothing.
 NEEDLESS = """user password host port socket no_server_version_check defaults_file apply_log_only strict
 register_redo_log_consumer""".split()

@@ -71,7 +71,8 @@ class Database(Datastore):
         # The backup must have every write that was acknowledged before it began.
         self.client.rows(MARKER if has_logs else "SET SESSION wsrep_sync_wait = 1; SELECT 1")
         tables, scratch = self.client.tables(), files.empty_folder(files.SCRATCH / "backup")
-        command = [self.tools()[0], "--backup", "--stream=xbstream", "--user=root"]
+        # The tool fails if the redo log wraps between two of its reads. By default they are a second apart.
+        command = [self.tools()[0], "--backup", "--stream=xbstream", "--user=root", "--log-copy-interval=100"]
         folders = [f"--{option}={scratch}" for option in ("target-dir", "extra-lsndir", "tmpdir")]
         saved = uploader.save_output(STREAM_FILE, [*command, *folders], LOCKING)
         [info] = [
