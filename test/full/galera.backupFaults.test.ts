@@ -157,6 +157,8 @@ catalog.put(store, "backups/" + newest["name"], newest)`);
 
   it("drops logs that cannot be shipped before they fill the volume", async () => {
     await onMember("systemctl stop datastores-{backup,ship-logs}.{timer,service}");
+    // Shipped logs would be dropped first, and that would free enough.
+    await sql("FLUSH LOCAL BINARY LOGS; DO SLEEP(1); PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY");
     await sql("UPDATE written.bulk SET text = RANDOM_BYTES(1000); FLUSH LOCAL BINARY LOGS");
     await onMember(
       "fallocate -l $(($(df -B1 --output=avail /var/lib/datastore | tail -n 1) - 700 * 2**20)) /var/lib/datastore/filler",

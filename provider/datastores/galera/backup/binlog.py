@@ -15,9 +15,9 @@ from typing import IO, Iterator, NamedTuple
 
 from errors import Failure
 from logs import Log
+from statements import HEADER, MAX_STATEMENT_BYTES, has_checksums, read_events, split
 
 MAGIC = b"\xfebin"
-HEADER = struct.Struct("<IBIIIH")
 QUERY, STOP, ROTATE, FORMAT, XID, INCIDENT, XA_PREPARE = 2, 3, 4, 15, 16, 26, 38
 CHECKPOINT, GTID, GTID_LIST, QUERY_COMPRESSED = 161, 162, 163, 165
 LAST_EVENTS = (QUERY, QUERY_COMPRESSED, XID, XA_PREPARE)
@@ -150,8 +150,10 @@ class Replay:
                 current = log
                 output.write(log.format)
             file.seek(transaction.offset)
-            for start in range(0, transaction.length, 2**20):
-                output.write(file.read(min(2**20, transaction.length - start)))
+            if transaction.length < MAX_STATEMENT_BYTES:
+                output.write(file.read(transaction.length))
+            else:
+                output.writelines(split(read_events(file, transaction.length), has_checksums(log.format)))
         if self.position is not None and self.last < self.position:
             raise Failure(f"the logs end at the transaction 0-1-{self.last}, before 0-1-{self.position}")
 
