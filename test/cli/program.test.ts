@@ -22,7 +22,7 @@ describe("the command line", () => {
       "logs",
       "client",
       "unlock",
-      "Only `unlock --force`, `set-aside` and what you run with `client` or `ssh` change anything",
+      "Only `backup`, `unlock --force`, `set-aside` and what you run with `client` or `ssh` change anything",
     ])
       ok(out.replace(/\s+/g, " ").includes(words), words);
     for (const [command, ...words] of [
@@ -38,6 +38,8 @@ describe("the command line", () => {
       ["logs --help", "<member>", "--follow", "--lines", "Exit code"],
       ["client --help", "<member>", "[args...]", "standard input", "Exit code"],
       ["ssh --help", "<member>", "[command...]", "--tty", "Exit codes:\n  255"],
+      ["backup --help", "<cluster>", "--json", "Exit codes:\n  0  the backup is complete"],
+      ["backups --help", "[cluster]", "--json", '"windows"', "Exit codes:\n  0  nothing has failed"],
       ["unlock --help", "<cluster>", "--force", "Without --force, this command changes nothing", "Exit codes:\n  0"],
     ] as const) {
       const help = await at.run(command);

@@ -183,6 +183,7 @@ describe("status", () => {
           datastore: "galera",
           well: false,
           underWay: null,
+          backups: null,
           members: [
             { ...well, name: "orders-1", address: "198.18.0.11", lag: { words: "0 writes", waiting: 0, paused: 0 } },
             { ...well, name: "orders-2", address: "198.18.0.12", role: "down", state: "failed", lag: null },
