@@ -11,7 +11,7 @@ export interface AgentFailure {
   message: string;
 }
 
-/** What a member's backup agent is doing, and what it has failed to do. */
+/** The current task and the failures of a member's backup agent. */
 export interface AgentState {
   isActive: boolean;
   task?: { kind: "backup" | "verify" | "prune"; backup: string; mebibytes: number };

@@ -9,7 +9,7 @@ export type BackupAction =
 
 type Status = MemberStatus & BackupStatus;
 
-/** What the planning of backups needs to know about the cluster. */
+/** The facts about a cluster that the backup planner needs. */
 export interface BackupPlanInput {
   support: Pick<BackupSupport<unknown>, "parts" | "restoreSteps">;
   desired: DesiredClusterState;

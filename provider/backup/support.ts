@@ -18,7 +18,7 @@ export interface RestoreStep {
   stage: "before start" | "after start";
 }
 
-/** What a datastore supplies so that its clusters can be backed up and restored. */
+/** The interface that a datastore implements to support backups and restores. */
 export interface BackupSupport<Options> {
   /** The folder with the datastore's Python modules. `agent/datastore.py` describes what they must define. */
   programFolder: string;

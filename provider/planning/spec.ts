@@ -39,7 +39,7 @@ export interface RolloutOptions {
   maxUnavailable?: number;
 }
 
-/** What a plan must do about backups. */
+/** The desired state of a cluster's backups and of its restore. */
 export interface DesiredBackups {
   /** Set if the cluster has a `backup` argument. */
   scheduled?: true;

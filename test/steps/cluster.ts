@@ -89,7 +89,7 @@ export class Cluster {
     return this.outputs.members.map(({ name }) => name);
   }
 
-  /** What Pulumi would store, and the command line would read. */
+  /** The state that Pulumi would store, and that the command line would read. */
   get state(): Outputs {
     return this.outputs;
   }

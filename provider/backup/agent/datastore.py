@@ -1,4 +1,4 @@
-"""What a datastore supplies. Each has a module `database` with a subclass named `Database`."""
+"""The interface that a datastore implements. Each has a module `database` with a subclass named `Database`."""
 
 from functools import cached_property
 from pathlib import Path
@@ -11,7 +11,7 @@ from uploader import Uploader
 
 
 class Source:
-    """What a restore or a verification reads: a store, the result of `selection.select`, and a folder to work in."""
+    """The input of a restore or a verification: a store, the result of `selection.select`, and a folder to work in."""
 
     def __init__(self, open_store: Callable[[], Store], selection: Json, folder: Path) -> None:
         self.open_store, self.selection, self.folder = open_store, selection, folder

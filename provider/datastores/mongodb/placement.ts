@@ -6,7 +6,7 @@ export interface UnshardedCollection {
   bytes: number;
 }
 
-/** What a drain has to move, and where it can go. */
+/** The data that a drain must move, and the shards that can receive it. */
 export interface DrainLoad {
   unsharded: UnshardedCollection[];
   /** The size of the sharded data, which the balancer spreads evenly. */

@@ -1,4 +1,4 @@
-"""What vbr does on one host. A `node` also has its `backup` folder and the name of the `snapshot`."""
+"""The actions of vbr on one host. A `node` also has its `backup` folder and the name of the `snapshot`."""
 
 import os
 import shutil
