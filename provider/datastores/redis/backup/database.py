@@ -3,6 +3,7 @@
 import os
 import re
 import time
+from contextlib import suppress
 from pathlib import Path
 
 import files
@@ -29,6 +30,15 @@ def memory_bytes(field: str) -> int:
 
 def major_version(text: str) -> tuple[int, ...]:
     return tuple(map(int, text.split(".")[:2]))
+
+
+def temporary_bytes(folder: Path) -> int:
+    """Returns the size of the files into which the server is writing a snapshot or a new log."""
+    total = 0
+    for path in folder.glob("temp-*"):
+        with suppress(FileNotFoundError):
+            total += path.stat().st_size
+    return total
 
 
 class Database(Datastore):
@@ -88,10 +98,13 @@ class Database(Datastore):
     def save(self, server: Connection) -> int:
         """Takes a new snapshot, and returns its time."""
 
+        written = 0
+
         def is_idle() -> Json | None:
-            info = server.info()
-            # Redis reports a snapshot's progress only roughly, and its own process is not watched.
-            add_progress(2**20)
+            nonlocal written
+            info, previous = server.info(), written
+            written = temporary_bytes(Path(self.options["data"]))
+            add_progress(max(0, written - previous))
             return info if info["rdb_bgsave_in_progress"] == info["aof_rewrite_in_progress"] == "0" else None
 
         wait_until("another snapshot or a rewrite to end", DAY, is_idle)
