@@ -2,7 +2,7 @@ import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { folder } from "../../devcloud";
-import { backUp, password, s3Stores, untilVerified } from "../harness/backups";
+import { backUp, listBackups, password, s3Stores, untilVerified } from "../harness/backups";
 import { Client } from "../harness/galera/client";
 import { servePercona } from "../harness/galera/percona";
 import { Client as VerticaClient, rowsOf } from "../harness/vertica/client";
@@ -83,5 +83,12 @@ describe("backups on Vertica's stand-in", function () {
     equal((await rowsOf(access(), "SELECT user_name FROM users WHERE user_name = 'web'")).length, 1);
     await rejects(rowsOf({ ...access(), password: oldPassword }, "SELECT 1"));
     equal(await cluster.up(cluster.names), "");
+  });
+
+  it("reports a backup whose node names a new database would not have", async () => {
+    cluster.arguments = { backup: { to, password, verify: "never" } };
+    await cluster.up(["new-2"]);
+    await backUp(cluster);
+    match(JSON.stringify((await listBackups(cluster)).problems), /restoreFrom cannot restore .* v_db_node0002/);
   });
 });

@@ -60,6 +60,7 @@ class Datastore:
         """
         Returns the `streams` of a backup (see logs.py) and any other facts about it, or None while a part is missing.
         `is_late` is true if no member is taking the missing parts. Raises `Inconsistent` if the parts do not match.
+        The fact `obstacle` says why the backup can be restored only by hand, and is reported as a problem.
         """
         return {"streams": {}} if parts.keys() >= self.settings["parts"].keys() else None
 

@@ -59,6 +59,8 @@ def check_backups(records: Catalog, _archive: Archive, settings: Json, now: floa
     due = latest_slot(settings["schedule"], now - max(HOUR, 2 * (newest["finished"] - newest["started"])))
     if newest["time"] < due:
         return f"the backup of {format_time(due)} is overdue; the newest is from {format_time(newest['time'])}"
+    if "obstacle" in newest:
+        return f"restoreFrom cannot restore the backup {newest['name']}: {newest['obstacle']}"
     return None
 
 

@@ -18,6 +18,7 @@ from files import Json
 from uploader import Uploader
 
 PART, ARCHIVE = "database", "node.tar"
+BY_HAND = "download it with restic and restore its objects with vbr, as docs/backups.md describes"
 
 
 class Database(Datastore):
@@ -96,6 +97,12 @@ class Database(Datastore):
             "version": re.search(r" v(\S+)", run(["/opt/vertica/bin/vertica", "--version"]))[1],
         }
 
+    def combine(self, parts: dict[str, Json], is_late: bool) -> Json | None:
+        facts = super().combine(parts, is_late)
+        if facts and (names := sorted(parts[PART]["snapshots"])) != self.new_node_names(len(names)):
+            facts["obstacle"] = f"a new database would not have the node names {', '.join(names)}; {BY_HAND}"
+        return facts
+
     def release(self) -> None:
         for address in self.options["addresses"]:
             with suppress(Failure):
@@ -109,10 +116,9 @@ class Database(Datastore):
     def bytes_to_verify(self, part: Json) -> float:
         return 0
 
-    def new_node_names(self) -> list[str]:
-        return [
-            f"v_{self.options['database']}_node{number:04}" for number in range(1, len(self.options["addresses"]) + 1)
-        ]
+    def new_node_names(self, count: int | None = None) -> list[str]:
+        numbers = range(1, (count or len(self.options["addresses"])) + 1)
+        return [f"v_{self.options['database']}_node{number:04}" for number in numbers]
 
     def check_fits(self, backup: Json) -> None:
         part = backup["parts"][PART]
@@ -130,7 +136,7 @@ class Database(Datastore):
             raise Refusal(
                 "cannot restore a full backup whose node names a new database would not have",
                 f"{backup['name']} has {', '.join(sorted(part['snapshots']))}",
-                "download it with restic and restore its objects with vbr, as docs/backups.md describes",
+                BY_HAND,
             )
 
     def bytes_needed(self, backup: Json) -> float:

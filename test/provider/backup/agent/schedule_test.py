@@ -91,6 +91,10 @@ class Problems(unittest.TestCase):
         self.assertIn("a verification is overdue", problems(8))
         self.assertEqual(problems(8, verify="never"), "")
 
+    def test_a_backup_that_can_be_restored_only_by_hand(self):
+        records = catalog({**TODAY, "obstacle": "a node is missing"}, verified=[TODAY])
+        self.assertRegex(self.problems(records, SLOT), "^restoreFrom cannot restore .*: a node is missing$")
+
     def test_a_failed_verification(self):
         self.assertIn(
             "failed its verification: a table is damaged", self.problems(catalog(TODAY, damaged=[TODAY]), SLOT)
