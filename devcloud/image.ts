@@ -35,17 +35,18 @@ const dependencies = {
 };
 
 /**
- * Returns the image for guests that run without OpenStack: Debian 12 with the databases' dependencies, and without
- * cloud-init.
+ * Returns an image for guests that run without OpenStack. It has no cloud-init, and that of Debian 12 has the databases'
+ * dependencies.
  */
-export function preparedImage(progress: Progress): Promise<string> {
+export function preparedImage(progress: Progress, name = "debian-12"): Promise<string> {
+  const extra = name === "debian-12" ? Object.values(dependencies).flat() : dependencies.all;
   const files = ["prepare", "customize"].map((file) => readFileSync(join(imageFolder, file), "utf8"));
   return buildDebianRootfs(
     {
       name: "guest-image",
       title: "building the image for guests without OpenStack",
-      release: "bookworm",
-      packages: [...packages.filter((name) => name !== "cloud-init"), ...Object.values(dependencies).flat()],
+      release: images[name]!,
+      packages: [...packages.filter((each) => each !== "cloud-init"), ...extra],
       customize: { program: join(imageFolder, "prepare"), files },
     },
     progress,

@@ -56,10 +56,10 @@ export async function up(progress: Progress): Promise<void> {
 }
 
 /** Replaces the devcloud with one that runs guests and no OpenStack. It starts in seconds, and `down` removes it. */
-export function upWithoutOpenStack(progress: Progress): Promise<BareGuests> {
+export function upWithoutOpenStack(progress: Progress, image?: string): Promise<BareGuests> {
   return runExclusively(progress, async () => {
     await remove();
-    const { container } = await createContainer([bareImage], () => preparedImage(progress), progress);
+    const { container } = await createContainer([bareImage], () => preparedImage(progress, image), progress);
     return BareGuests.start(container, folder);
   });
 }

@@ -8,88 +8,95 @@ import { runStatement } from "../../cli/client";
 const shards = (name: string, count: number) => Array.from({ length: count }, (_, index) => `${name}-${index + 1}-1`);
 const library = "#!lua name=shop\nredis.register_function('answer', function() return 42 end)";
 
-describe("backups of a Redis cluster, on real guests", function () {
-  const cluster = new Cluster(this, {
-    datastore: "redis",
-    port: 6379,
-    options: async () => ({ vendor: "redis", maxMemory: "256mb" }),
-  });
-  this.timeout("10m");
-  const asAdministrator = (name: string, ...words: string[]) =>
-    runStatement([cluster.state], name, words, () => undefined);
-  const binaryKey = Buffer.from([0, 255, 13, 10, 123, 125]);
-  const expiry = Date.now() + 3_600_000;
-  let to: object, acknowledged: number[];
+const vendors = [
+  { vendor: "redis", image: "debian-12" },
+  { vendor: "valkey", image: "debian-13" },
+];
 
-  async function assertRestored() {
-    const client = new Client(cluster.access);
-    const redis = client.cluster;
-    deepEqual(await client.missing(acknowledged), []);
-    ok(Math.abs((await redis.pexpiretime("session")) - expiry) < 1000);
-    equal(await redis.get(binaryKey), "binary");
-    equal(await redis.hlen("{large}hash"), 20_000);
-    equal(((await redis.xpending("events", "workers")) as [number])[0], 1);
-    for (const node of redis.nodes("master")) equal(await node.call("FCALL", "answer", 0), 42);
-    client.end();
-  }
+for (const { vendor, image } of vendors)
+  describe(`backups of a ${vendor} cluster, on real guests`, function () {
+    const cluster = new Cluster(this, {
+      datastore: "redis",
+      port: 6379,
+      options: async () => ({ vendor, maxMemory: "256mb" }),
+      image,
+    });
+    this.timeout("10m");
+    const asAdministrator = (name: string, ...words: string[]) =>
+      runStatement([cluster.state], name, words, () => undefined);
+    const binaryKey = Buffer.from([0, 255, 13, 10, 123, 125]);
+    const expiry = Date.now() + 3_600_000;
+    let to: object, acknowledged: number[];
 
-  it("takes and verifies the first backup of a new cluster", async () => {
-    [to] = (await s3Stores()) as [object];
-    cluster.arguments = { backup: { to, password } };
-    match(await cluster.up([...shards("db", 3), "db-1-2"]), /verify .*open-store db-1-1; schedule-backups /);
-    const client = new Client(cluster.access);
-    await cluster.write(client, (ids) => client.missing(ids));
-    const redis = client.cluster;
-    await redis.set("session", "value", "PXAT", expiry);
-    await redis.set(binaryKey, "binary");
-    await redis.hset("{large}hash", Object.fromEntries(Array.from({ length: 20_000 }, (_, index) => [index, index])));
-    await redis.xadd("events", "*", "kind", "order");
-    await redis.xgroup("CREATE", "events", "workers", "0");
-    await redis.xreadgroup("GROUP", "workers", "one", "STREAMS", "events", ">");
-    for (const node of redis.nodes("master")) await node.call("FUNCTION", "LOAD", library);
-    await untilVerified(cluster);
-    match(await cluster.runOn("db-1-2", "journalctl -u datastores-backup"), /backup\/.*shard-1: done/);
-  });
+    async function assertRestored() {
+      const client = new Client(cluster.access);
+      const redis = client.cluster;
+      deepEqual(await client.missing(acknowledged), []);
+      ok(Math.abs((await redis.pexpiretime("session")) - expiry) < 1000);
+      equal(await redis.get(binaryKey), "binary");
+      equal(await redis.hlen("{large}hash"), 20_000);
+      equal(((await redis.xpending("events", "workers")) as [number])[0], 1);
+      for (const node of redis.nodes("master")) equal(await node.call("FCALL", "answer", 0), 42);
+      client.end();
+    }
 
-  it("refuses a backup while a slot is being moved", async () => {
-    const target = await asAdministrator("db-2-1", "CLUSTER", "MYID");
-    await asAdministrator("db-1-1", "CLUSTER", "SETSLOT", "1", "MIGRATING", target);
-    await rejects(backUp(cluster), /db-1-2: slots of its shard are being moved/);
-    await asAdministrator("db-1-1", "CLUSTER", "SETSLOT", "1", "STABLE");
-  });
+    it("takes and verifies the first backup of a new cluster", async () => {
+      [to] = (await s3Stores()) as [object];
+      cluster.arguments = { backup: { to, password } };
+      match(await cluster.up([...shards("db", 3), "db-1-2"]), /verify .*open-store db-1-1; schedule-backups /);
+      const client = new Client(cluster.access);
+      await cluster.write(client, (ids) => client.missing(ids));
+      const redis = client.cluster;
+      await redis.set("session", "value", "PXAT", expiry);
+      await redis.set(binaryKey, "binary");
+      await redis.hset("{large}hash", Object.fromEntries(Array.from({ length: 20_000 }, (_, index) => [index, index])));
+      await redis.xadd("events", "*", "kind", "order");
+      await redis.xgroup("CREATE", "events", "workers", "0");
+      await redis.xreadgroup("GROUP", "workers", "one", "STREAMS", "events", ">");
+      for (const node of redis.nodes("master")) await node.call("FUNCTION", "LOAD", library);
+      await untilVerified(cluster);
+      match(await cluster.runOn("db-1-2", "journalctl -u datastores-backup"), /backup\/.*shard-1: done/);
+    });
 
-  it("backs up a fourth shard under writes", async () => {
-    match(await cluster.up([...shards("db", 4), "db-1-2"]), /move .*schedule-backups /);
-    acknowledged = cluster.writer.soFar();
-    const { failed } = cluster.writes;
-    await backUp(cluster);
-    equal(cluster.writes.failed, failed);
-    await cluster.stopWriting();
-    await cluster.loseEverything();
-  });
+    it("refuses a backup while a slot is being moved", async () => {
+      const target = await asAdministrator("db-2-1", "CLUSTER", "MYID");
+      await asAdministrator("db-1-1", "CLUSTER", "SETSLOT", "1", "MIGRATING", target);
+      await rejects(backUp(cluster), /db-1-2: slots of its shard are being moved/);
+      await asAdministrator("db-1-1", "CLUSTER", "SETSLOT", "1", "STABLE");
+    });
 
-  it("restores four shards into three, and lets no client in before that", async () => {
-    cluster.name = "new";
-    cluster.arguments = { restoreFrom: { to, password, cluster: "db" }, backup: { to, password, verify: "never" } };
-    const { address } = await cluster.boot("new-1-1");
-    const run = cluster.up([...shards("new", 3), "new-1-2"]);
-    ok((await firstConnectionDuring(run, address, 6379)) > cluster.timeOfStep("finish-restore"));
-    match(await run, /download new-1-1 new-2-1 new-3-1; .*load new-1-1 new-2-1 new-3-1; finish-restore/);
-    await assertRestored();
-    equal(await asAdministrator("new-1-2", "DBSIZE"), await asAdministrator("new-1-1", "DBSIZE"));
-    await cluster.destroy();
-  });
+    it("backs up a fourth shard under writes", async () => {
+      match(await cluster.up([...shards("db", 4), "db-1-2"]), /move .*schedule-backups /);
+      acknowledged = cluster.writer.soFar();
+      const { failed } = cluster.writes;
+      await backUp(cluster);
+      equal(cluster.writes.failed, failed);
+      await cluster.stopWriting();
+      await cluster.loseEverything();
+    });
 
-  it("restores the final backup into as many shards, with snapshots in place of the log", async () => {
-    cluster.arguments = { restoreFrom: { to, password, cluster: "new" } };
-    await cluster.up(shards("new", 3), { persistence: "snapshots" });
-    await Promise.all(
-      cluster.names.map((name) =>
-        cluster.runOn(name, "systemctl kill -s KILL redis-server; systemctl stop redis-server"),
-      ),
-    );
-    await cluster.refresh();
-    await cluster.up(shards("new", 3));
-    await assertRestored();
+    it("restores four shards into three, and lets no client in before that", async () => {
+      cluster.name = "new";
+      cluster.arguments = { restoreFrom: { to, password, cluster: "db" }, backup: { to, password, verify: "never" } };
+      const { address } = await cluster.boot("new-1-1");
+      const run = cluster.up([...shards("new", 3), "new-1-2"]);
+      ok((await firstConnectionDuring(run, address, 6379)) > cluster.timeOfStep("finish-restore"));
+      match(await run, /download new-1-1 new-2-1 new-3-1; .*load new-1-1 new-2-1 new-3-1; finish-restore/);
+      await assertRestored();
+      equal(await asAdministrator("new-1-2", "DBSIZE"), await asAdministrator("new-1-1", "DBSIZE"));
+      await cluster.destroy();
+    });
+
+    it("restores the final backup into as many shards, with snapshots in place of the log", async () => {
+      cluster.arguments = { restoreFrom: { to, password, cluster: "new" } };
+      await cluster.up(shards("new", 3), { persistence: "snapshots" });
+      await Promise.all(
+        cluster.names.map((name) =>
+          cluster.runOn(name, `systemctl kill -s KILL ${vendor}-server; systemctl stop ${vendor}-server`),
+        ),
+      );
+      await cluster.refresh();
+      await cluster.up(shards("new", 3));
+      await assertRestored();
+    });
   });
-});

@@ -29,6 +29,8 @@ interface Spec {
   options(): Promise<object>;
   /** The size of each volume in GiB. The default is 8. */
   volumeSize?: number;
+  /** The guests' image. The default is "debian-12". */
+  image?: string;
   hasVolume?(member: string): boolean;
 }
 
@@ -81,7 +83,7 @@ export class Cluster {
   private async start(): Promise<void> {
     // The provider must not ask the contributor's own cloud about these guests.
     for (const name of Object.keys(process.env)) if (name.startsWith("OS_")) delete process.env[name];
-    this.hypervisor = await upWithoutOpenStack(console.log);
+    this.hypervisor = await upWithoutOpenStack(console.log, this.spec.image);
     this.options = await this.spec.options();
   }
 
