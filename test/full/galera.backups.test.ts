@@ -1,5 +1,7 @@
 import { deepEqual, equal, match, notEqual, ok, rejects } from "node:assert/strict";
 import { startService, stopService } from "../../devcloud";
+import type { BackupReport } from "../../provider/backup/report";
+import { until } from "../devcloud/cloud";
 import {
   backUp,
   listBackups,
@@ -100,6 +102,27 @@ describe("backups of a MariaDB Galera cluster, on real guests", function () {
     await sql("SET sql_log_bin = 0; INSERT INTO `shöp`.item VALUES (0, 'not in the log of db-2')", "db-2");
     match(await cluster.up(numbered(3)), /join db-3/);
     await sql("USE `shöp`; UPDATE item SET text = '😀' WHERE id < 100; ALTER TABLE item ADD n INT DEFAULT 7", "db-3");
+  });
+
+  it("repeats a backup during which all members were reset, and continues the logs", async () => {
+    const count = (await listBackups(cluster)).backups.length;
+    const onAll = (command: string) => Promise.all(cluster.names.map((name) => cluster.runOn(name, command)));
+    const bootIds = () => onAll("cat /proc/sys/kernel/random/boot_id");
+    const before = await bootIds();
+    const request = "python3 /usr/local/lib/datastores/backup/main.py request";
+    await cluster.runOn("db-3", request, JSON.stringify({ reason: "manual", skip: [] }));
+    await cluster.runOn("db-3", "systemctl start --no-block datastores-backup");
+    await until(
+      "the backup tool",
+      async () => (await cluster.runOn("db-3", "pkill -ec -STOP -x mariadb-backup || true")) !== "0",
+      120,
+    );
+    await onAll("systemd-run --quiet --on-active=1 --timer-property=AccuracySec=10ms systemctl reboot -ff");
+    await until("the members to boot", async () => (await bootIds()).every((id) => !before.includes(id)), 120);
+    await cluster.refresh();
+    await cluster.up(numbered(3));
+    const isRepeated = ({ backups, problems }: BackupReport) => backups.length > count && problems.length === 0;
+    await untilReport(cluster, "the backup", isRepeated, { isHealthy: false });
   });
 
   it("ships the logs beyond a DROP TABLE", async () => {
