@@ -1,6 +1,8 @@
 """A buffer between a database's backup tool and the upload, so that a slow store never holds the database up."""
 
 import collections
+import os
+import select
 import threading
 import time
 from pathlib import Path
@@ -12,6 +14,8 @@ CHUNK_BYTES = 2**20
 CHUNKS_IN_MEMORY = 32
 # After this many seconds without progress of the upload, the tool no longer waits for it.
 PATIENCE_SECONDS = 0.5
+# restic takes a second or two to open its repository. A tool that ran ahead meanwhile would write gigabytes to disk.
+START_SECONDS = 5
 
 
 class Spool:
@@ -30,11 +34,43 @@ class Spool:
         self.thread = threading.Thread(target=self.send, daemon=True)
         self.thread.start()
 
-    def put(self, chunk: bytes) -> None:
+    def drain(self, pipe: IO[bytes]) -> None:
+        """Passes on all data of a pipe. While nothing is queued, the kernel moves them without copying them."""
+        moved = 0
+        while True:
+            select.select([pipe], [], [])
+            has_started = moved > 2 * CHUNK_BYTES or self.count > 0
+            if self.is_empty() and self.wait_for_room(PATIENCE_SECONDS if has_started else START_SECONDS):
+                size = os.splice(pipe.fileno(), self.output.fileno(), CHUNK_BYTES)
+                moved += size
+                self.sent_at = time.monotonic()
+            else:
+                chunk = os.read(pipe.fileno(), CHUNK_BYTES)
+                size = len(chunk)
+                self.put(chunk)
+            if size == 0:
+                return
+
+    def is_empty(self) -> bool:
+        """Waits a moment for the last queued chunk, because the next one would otherwise be queued behind it."""
         with self.changed:
-            if len(self.queue) >= CHUNKS_IN_MEMORY and not self.is_urgent():
+            is_last = self.count - self.sent == 1 and not self.is_urgent()
+            return self.changed.wait_for(lambda: self.sent == self.count, 0.05 if is_last else 0)
+
+    def wait_for_room(self, seconds: float) -> bool:
+        """Returns whether the output can take data before the producer has to run ahead."""
+        deadline = time.monotonic() + seconds
+        while not select.select([], [self.output], [], 0.02)[1]:
+            if self.is_urgent() or time.monotonic() > deadline:
+                return False
+        return True
+
+    def put(self, chunk: bytes) -> None:
+        """Queues a chunk. The producer gets half of the upload's pace, so that the queue empties."""
+        with self.changed:
+            if self.queue and not self.is_urgent():
                 patience = self.sent_at + PATIENCE_SECONDS - time.monotonic()
-                self.changed.wait_for(lambda: self.sent > self.sent_at_last_put, max(0, patience))
+                self.changed.wait_for(lambda: self.sent > self.sent_at_last_put + 1 or not self.queue, max(0, patience))
             if self.error:
                 raise self.error
             self.sent_at_last_put = self.sent

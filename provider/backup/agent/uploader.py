@@ -45,8 +45,7 @@ class Uploader:
                     for pipe in (producer.stdout, restic.stdin):
                         fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, CHUNK_BYTES)
                     spool = Spool(restic.stdin, files.SCRATCH / "spool", MessageWatcher(producer.log.name, locking))
-                    while chunk := producer.stdout.read(CHUNK_BYTES):
-                        spool.put(chunk)
+                    spool.drain(producer.stdout)
                     producer.check()
                 spool.finish()
             except BrokenPipeError:

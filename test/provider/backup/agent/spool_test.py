@@ -1,4 +1,5 @@
 import io
+import subprocess
 import tempfile
 import threading
 import time
@@ -51,6 +52,18 @@ class Spool(unittest.TestCase):
         upload = Upload(0.01)
         upload.may_go_on.set()
         self.assertGreater(self.fill(upload, is_urgent=True), 30)
+
+    def test_a_pipe_arrives_whole_and_in_order_across_stalls(self):
+        numbers = ["seq", "3000000"]
+        stalls = "for turn in 1 2; do sleep 0.8; head -c 5000000; done; cat"
+        with subprocess.Popen(numbers, stdout=subprocess.PIPE) as producer, tempfile.TemporaryFile() as result:
+            with subprocess.Popen(["sh", "-c", stalls], stdin=subprocess.PIPE, stdout=result) as upload:
+                buffer = spool.Spool(upload.stdin, self.folder, lambda: False)
+                buffer.drain(producer.stdout)
+                buffer.finish()
+            result.seek(0)
+            self.assertTrue(result.read() == subprocess.check_output(numbers))
+        self.assertGreater(buffer.count, 0)
 
     def test_the_backup_fails_rather_than_fill_the_volume(self):
         self.spare.return_value = 0
