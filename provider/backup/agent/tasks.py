@@ -23,7 +23,9 @@ MAX_RETRIES = 5
 
 def take_part(agent: Agent, _records: Catalog, task: Task) -> None:
     started = int(time.time())
-    agent.store.restic("unlock")
+    # Opening the repository takes more than a second, so that is done only if a killed task may have left a lock.
+    if agent.store.names("plain:restic/locks"):
+        agent.store.restic("unlock")
     part = agent.database.take(Uploader(agent.store, task.backup, task.part))
     record = {**part, "member": agent.member, "started": started, "finished": int(time.time())}
     catalog.put(agent.store, f"parts/{task.backup}/{task.part}", record)
