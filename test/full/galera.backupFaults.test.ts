@@ -95,6 +95,14 @@ describe("faults of backups and restores, on a real MariaDB server", function ()
     await attempt;
   });
 
+  it("takes a backup on a volume that has less spare room than the data need", async () => {
+    const filler = "/var/lib/datastore/filler";
+    const spare = Number(await python("import files; print(files.spare_bytes())"));
+    await onMember(`fallocate -l ${spare - 60 * 2 ** 20} ${filler}`);
+    const { bytes } = await backUp(cluster).finally(() => onMember(`rm ${filler}`));
+    ok(bytes > 150e6);
+  });
+
   it("does not block a run, and makes up for the backup afterwards", async () => {
     const count = (await listBackups(cluster)).backups.length;
     await python(

@@ -14,14 +14,17 @@ CHUNK_BYTES = 2**20
 CHUNKS_IN_MEMORY = 32
 # After this many seconds without progress of the upload, the tool no longer waits for it.
 PATIENCE_SECONDS = 0.5
-# restic takes a second or two to open its repository. A tool that ran ahead meanwhile would write gigabytes to disk.
-START_SECONDS = 5
+# The tool's pace during a stall. It lets the tool keep up with the redo log, and keeps a short stall cheap.
+STALLED_BYTES_PER_SECOND = 64 * 2**20
+# This much of the volume's spare room is kept for the database, and for the time in which the tool holds its lock.
+HEADROOM_BYTES = 256 * 2**20
 
 
 class Spool:
     """
     Passes chunks to `output` in order. The producer normally runs at the pace of the upload. It runs ahead, into files
-    on the volume, while the upload stalls or while `is_urgent` says that the producer holds a lock.
+    on the volume, while the upload stalls or while `is_urgent` says that the producer holds a lock. If the volume has
+    no room, a producer without a lock waits, and one with a lock fails.
     """
 
     def __init__(self, output: IO[bytes], folder: Path, is_urgent: Callable[[], bool]) -> None:
@@ -36,13 +39,10 @@ class Spool:
 
     def drain(self, pipe: IO[bytes]) -> None:
         """Passes on all data of a pipe. While nothing is queued, the kernel moves them without copying them."""
-        moved = 0
         while True:
             select.select([pipe], [], [])
-            has_started = moved > 2 * CHUNK_BYTES or self.count > 0
-            if self.is_empty() and self.wait_for_room(PATIENCE_SECONDS if has_started else START_SECONDS):
+            if self.is_empty() and self.wait_for_room():
                 size = os.splice(pipe.fileno(), self.output.fileno(), CHUNK_BYTES)
-                moved += size
                 self.sent_at = time.monotonic()
             else:
                 chunk = os.read(pipe.fileno(), CHUNK_BYTES)
@@ -57,9 +57,9 @@ class Spool:
             is_last = self.count - self.sent == 1 and not self.is_urgent()
             return self.changed.wait_for(lambda: self.sent == self.count, 0.05 if is_last else 0)
 
-    def wait_for_room(self, seconds: float) -> bool:
+    def wait_for_room(self) -> bool:
         """Returns whether the output can take data before the producer has to run ahead."""
-        deadline = time.monotonic() + seconds
+        deadline = time.monotonic() + PATIENCE_SECONDS
         while not select.select([], [self.output], [], 0.02)[1]:
             if self.is_urgent() or time.monotonic() > deadline:
                 return False
@@ -70,13 +70,19 @@ class Spool:
         with self.changed:
             if self.queue and not self.is_urgent():
                 patience = self.sent_at + PATIENCE_SECONDS - time.monotonic()
-                self.changed.wait_for(lambda: self.sent > self.sent_at_last_put + 1 or not self.queue, max(0, patience))
+                seconds = max(patience, len(chunk) / STALLED_BYTES_PER_SECOND)
+                self.changed.wait_for(lambda: self.sent > self.sent_at_last_put + 1 or not self.queue, seconds)
+            while self.is_full() and not self.is_urgent() and not self.error:
+                self.changed.wait(0.1)
             if self.error:
                 raise self.error
             self.sent_at_last_put = self.sent
             self.count += 1
             self.queue.append(self.keep(chunk))
             self.changed.notify_all()
+
+    def is_full(self) -> bool:
+        return self.in_memory > CHUNKS_IN_MEMORY and files.spare_bytes() < HEADROOM_BYTES
 
     def keep(self, chunk: bytes) -> bytes | Path:
         if self.in_memory <= CHUNKS_IN_MEMORY:

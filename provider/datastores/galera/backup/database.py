@@ -20,8 +20,9 @@ from server import BUFFER_POOL_OPTION, Client, give_to_mysql, member_options, te
 from uploader import Uploader
 
 PART, STREAM_FILE = "data", "data.xb"
-# The messages of the backup tools from which on the member takes no writes.
-LOCKING = "BLOCK_DDL|Acquiring BACKUP LOCKS|Starting to backup non-InnoDB|LOCK TABLES FOR BACKUP"
+# After these messages of the backup tools, the member accepts no writes. The locks that the tools announce before they
+# copy the tables do not block writes.
+LOCKING = "BACKUP STAGE BLOCK_DDL|Starting to backup non-InnoDB"
 FIXED_SETTINGS = ("innodb_page_size", "lower_case_table_names")
 
 

@@ -65,6 +65,12 @@ class Spool(unittest.TestCase):
             self.assertTrue(result.read() == subprocess.check_output(numbers))
         self.assertGreater(buffer.count, 0)
 
-    def test_the_backup_fails_rather_than_fill_the_volume(self):
+    def test_a_producer_without_a_lock_waits_for_the_upload_if_the_volume_has_no_room(self):
         self.spare.return_value = 0
-        self.assertRaises(NoRoom, self.fill, Upload())
+        upload = Upload()
+        threading.Timer(1, upload.may_go_on.set).start()
+        self.assertEqual(self.fill(upload), 0)
+
+    def test_a_producer_that_holds_a_lock_fails_rather_than_fill_the_volume(self):
+        self.spare.return_value = 0
+        self.assertRaises(NoRoom, self.fill, Upload(), is_urgent=True)
