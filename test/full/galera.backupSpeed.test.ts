@@ -12,6 +12,18 @@ python3 -c 'from agent import Agent; import shutil; agent = Agent(); shutil.copy
 export HOME=/root RCLONE_CONFIG=/run/rclone.conf RESTIC_REPOSITORY=rclone:store:backups/${repository} RESTIC_PASSWORD_COMMAND='echo by-hand'
 set -o pipefail; cd /tmp`;
 
+/** Logs the KiB of all processes of the backup each second. It starts no program, so that it does not slow them down. */
+const sampler = `import pathlib, time
+while not time.sleep(1):
+    total = 0
+    for process in pathlib.Path("/proc").glob("[0-9]*"):
+        try:
+            if "datastores-backup.service" in (process / "cgroup").read_text():
+                total += 4 * int((process / "statm").read_text().split()[1])
+        except OSError:
+            pass
+    print(total, file=open("/run/memory", "a"), flush=True)`;
+
 describe("the speed of a backup and a restore of 5 GB, with a client on the member that takes the backup", function () {
   const cluster = new Cluster(this, {
     datastore: "galera",
@@ -23,6 +35,11 @@ describe("the speed of a backup and a restore of 5 GB, with a client on the memb
   const sql = (statements: string) => cluster.runOn("db-1", "mariadb -N -B", statements);
   const report = (line: string) => console.log(`        ${line}`);
   let store: { s3: object }, newest: string;
+
+  function describeClient(): string {
+    const { rows, seconds, longestGap } = cluster.writer.fared();
+    return `${Math.round(rows / seconds)} writes a second, longest pause ${longestGap} ms`;
+  }
 
   /** Runs a script in a unit, because it outlasts one command. Returns its seconds. */
   async function timed(script: string): Promise<number> {
@@ -43,20 +60,20 @@ describe("the speed of a backup and a restore of 5 GB, with a client on the memb
     cluster.arguments = { backup: { to: { s3: store.s3, prefix }, password, verify: "never" } };
     await cluster.up(["db-1"], { binaryLog: true });
     await cluster.runOn("db-1", "systemctl stop datastores-backup.{timer,service}");
-    const sample = `while sleep 1; do for pid in $(systemctl status datastores-backup | grep -oP '[├└]─ *\\K\\d+'); do grep -s ^VmRSS /proc/$pid/status; done | awk '{ sum += $2 } END { print sum + 0 }'; done >/run/memory`;
     await cluster.runOn(
       "db-1",
-      "cat >/run/sample.sh; systemd-run --quiet --unit=sample --setenv=LANG=C.UTF-8 bash /run/sample.sh",
-      sample,
+      "cat >/run/sample.py; systemd-run --quiet --unit=sample python3 /run/sample.py",
+      sampler,
     );
     cluster.writer.fared();
     const began = Date.now();
-    const { name, bytes } = await backUp(cluster);
-    const [seconds, { longestGap }] = [(Date.now() - began) / 1000, cluster.writer.fared()];
+    const { name, bytes, seconds } = await backUp(cluster);
+    const [commandSeconds, client] = [(Date.now() - began) / 1000, describeClient()];
     const mebibytes =
-      Number(await cluster.runOn("db-1", "systemctl stop sample; sort -n /run/memory | tail -n 1")) / 1024;
+      Number(await cluster.runOn("db-1", "systemctl stop sample; sort -n /run/memory | tail -n 1; rm /run/memory")) /
+      1024;
     report(
-      `backup of ${(bytes / 1e9).toFixed(2)} GB: ${seconds} s, longest pause ${longestGap} ms, ${mebibytes.toFixed(0)} MiB`,
+      `backup of ${(bytes / 1e9).toFixed(2)} GB: ${seconds} s, ${commandSeconds} s for the command, ${client}, ${mebibytes.toFixed(0)} MiB`,
     );
     ok(mebibytes > 50, "the memory was not measured");
     newest = name;
@@ -69,7 +86,7 @@ describe("the speed of a backup and a restore of 5 GB, with a client on the memb
     const seconds = await timed(
       `${byHand(repository)}; ${tool} 2>/dev/null | restic backup -q --stdin --stdin-filename data.xb`,
     );
-    report(`backup by hand: ${seconds} s, longest pause ${cluster.writer.fared().longestGap} ms`);
+    report(`backup by hand: ${seconds} s, ${describeClient()}`);
   }
 
   it("loads the data", async () => {
@@ -96,22 +113,19 @@ done`);
   it("restores", async () => {
     const to = { s3: store.s3, prefix: `round${rounds - 1}` };
     const data = "/var/lib/datastore/by-hand";
-    for (let round = 0; round < rounds; round++) {
-      await cluster.loseEverything();
-      cluster.arguments = {
-        restoreFrom: { to, password, cluster: "db", at: newest },
-        backup: { to: store, password, verify: "never" },
-      };
-      await cluster.up(["db-1"], { binaryLog: undefined });
-      await cluster.runOn("db-1", "systemctl stop datastores-backup.{timer,service} datastores-ship-logs.timer");
-      report(
-        `restore: ${(cluster.timeOfStep("bootstrap") - cluster.timeOfStep("download")) / 1000} s from download to bootstrap`,
-      );
-      await until("the rows", async () => (await sql("SELECT MAX(id) FROM shop.item")) === "4450000");
-      const seconds =
-        await timed(`${byHand("hand0")}; mkdir ${data}; restic dump latest data.xb | mbstream -x -C ${data}
+    await cluster.loseEverything();
+    cluster.arguments = {
+      restoreFrom: { to, password, cluster: "db", at: newest },
+      backup: { to: store, password, verify: "never" },
+    };
+    await cluster.up(["db-1"], { binaryLog: undefined });
+    await cluster.runOn("db-1", "systemctl stop datastores-backup.{timer,service} datastores-ship-logs.timer");
+    report(
+      `restore: ${(cluster.timeOfStep("bootstrap") - cluster.timeOfStep("download")) / 1000} s from download to bootstrap`,
+    );
+    await until("the rows", async () => (await sql("SELECT MAX(id) FROM shop.item")) === "4450000");
+    const seconds = await timed(`${byHand("hand0")}; mkdir ${data}; restic dump latest data.xb | mbstream -x -C ${data}
 mariadb-backup --prepare --target-dir=${data} 2>/dev/null; chown -R mysql: ${data}; sync -f ${data}`);
-      report(`restore by hand: ${seconds} s`);
-    }
+    report(`restore by hand: ${seconds} s`);
   });
 });
