@@ -4,7 +4,7 @@ import tseslint from "typescript-eslint";
 
 const library = (name, message) => ({ group: [name, `${name}/*`], message, allowTypeImports: true });
 const ssh = library("node-ssh", "only provider/guest/ssh.ts and commands.ts talk SSH");
-const zod = library("zod", "schemas live in inputs.ts, backup.ts, options.ts and components/rules.ts");
+const zod = library("zod", "schemas live in provider/document, options.ts and components/rules.ts");
 const ejs = library("ejs", "files are rendered by provider/member/template.ts");
 const modules = (regex, message) => ({ regex, message });
 
@@ -18,6 +18,7 @@ const layers = [
   ["cloud", "guest"],
   ["member"],
   ["backup"],
+  ["addOns"],
   ["datastores"],
   ["core"],
   ["run", "preview"],
@@ -114,7 +115,7 @@ const importRules = [
     place: ["provider/lifecycle.ts"],
     forbidden: [ssh, zod, ejs, modules("^\\./run(/|$)", "a preview does not load ./run: import it late")],
   },
-  { place: ["provider/document/{inputs,backup}.ts"], forbidden: [ssh, ejs, layerRule("document")] },
+  { place: ["provider/document/{inputs,backup,addOns,schemas}.ts"], forbidden: [ssh, ejs, layerRule("document")] },
   { place: ["provider/member/template.ts"], forbidden: [ssh, zod, layerRule("member")] },
   { place: ["provider/guest/{ssh,commands}.ts"], forbidden: [zod, ejs, layerRule("guest")] },
   {
@@ -175,6 +176,7 @@ const importRules = [
   },
   { place: ["provider/planning/**"], forbidden: [ssh, zod, ejs, layerRule("planning"), pure("\\w+")] },
   { place: ["provider/backup/plan.ts"], forbidden: [ssh, zod, ejs, layerRule("backup"), pure("support")] },
+  { place: ["provider/addOns/plan.ts"], forbidden: [ssh, zod, ejs, layerRule("addOns"), pure("status")] },
   { place: ["provider/security/authorities.ts"], forbidden: [ssh, zod, ejs, layerRule("security"), pure("\\w+")] },
   {
     place: pureFiles

@@ -1,4 +1,5 @@
 import type * as pulumi from "@pulumi/pulumi";
+import type { DatabaseArgs, UserArgs } from "./accounts";
 import type { BackupArgs, RestoreArgs } from "./backup";
 
 /** Placement of the members' servers on hypervisor hosts. The values are Nova's server group policies. */
@@ -457,6 +458,24 @@ export interface BasicClusterArgs {
    * @default The cluster starts empty.
    */
   restoreFrom?: RestoreArgs;
+  /**
+   * The databases that must exist, by name. A database that is removed from here keeps its data.
+   *
+   * @default `{}`
+   */
+  databases?: Record<string, DatabaseArgs>;
+  /**
+   * The users that must exist, by name. A user that is removed from here is dropped. Other accounts are left alone.
+   *
+   * @default `{}`
+   */
+  users?: Record<string, UserArgs>;
+  /**
+   * The databases to drop, with all their data. Each entry acts once, and only after a preview has listed it.
+   *
+   * @default `[]`
+   */
+  dropDatabases?: string[];
 }
 
 /** Arguments common to the cluster types whose database is installed from an apt repository. */

@@ -1,4 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
+import type { User } from "./accounts";
 import { withInheritedAliases } from "./aliases";
 import { withDynamicProvider } from "./dynamicProvider";
 import { Unsafe, type ClusterArgs } from "./arguments";
@@ -94,6 +95,8 @@ export class CassandraCluster extends pulumi.ComponentResource {
   declare readonly dataCenter: pulumi.Output<string>;
   /** Current password of the superuser `admin`, whether given or generated. Secret. */
   declare readonly password: pulumi.Output<string>;
+  /** The login of each declared user, by name. Secret. */
+  declare readonly users: pulumi.Output<Record<string, User>>;
   /** PEM bundle of the trusted CA certificates, with which clients verify the members. The signing CA comes first. */
   declare readonly caCertificate: pulumi.Output<string>;
   /** The generated private SSH key of the members, in OpenSSH form. Not set if `access.privateKey` is given. Secret. */
@@ -169,6 +172,7 @@ export class CassandraCluster extends pulumi.ComponentResource {
     });
     const outputs = {
       ...common.outputs,
+      users: common.usersOf(() => ({})),
       dataCenter: pulumi.output(dataCenter),
       password: common.password,
       serverGroupId: common.serverGroupIds[0]!,

@@ -1,6 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { Cluster } from "../provider";
 import { markAccessAsSecret, resolveAccess } from "./access";
+import { markUsersAsSecret, usersOutputOf, type Login } from "./accounts";
 import { markBackupAsSecret } from "./backup";
 import { buildClusterInputs } from "./document";
 import { checkInstallation } from "./installation";
@@ -19,6 +20,7 @@ export const markCommonArgsAsSecret = <Args extends CommonArgs>(args: Args): Arg
   formerPasswords: args.formerPasswords && pulumi.secret(args.formerPasswords),
   backup: args.backup && markBackupAsSecret(args.backup),
   restoreFrom: args.restoreFrom && markBackupAsSecret(args.restoreFrom),
+  users: args.users && markUsersAsSecret(args.users),
 });
 
 /**
@@ -28,7 +30,7 @@ export const markCommonArgsAsSecret = <Args extends CommonArgs>(args: Args): Arg
  * remaining fields. For example, `urlOf` builds connection strings from the endpoints and the password.
  */
 export function createCluster(declaration: ClusterDeclaration) {
-  const { component, name, places, port, args } = declaration;
+  const { component, name, args } = declaration;
   checkInstallation(name);
   const previous = readPreviousCluster(component, declaration.resource, name);
   const { access, generatedKey } = withShortStackTraces(() => resolveAccess(declaration, previous));
@@ -47,10 +49,30 @@ export function createCluster(declaration: ClusterDeclaration) {
     // members' network intact.
     { parent: component, dependsOn: rules },
   );
+  const outputs = {
+    ...memberOutputsOf(declaration, members, placed),
+    ...clusterOutputsOf(cluster),
+    sshPrivateKey: pulumi.output(generatedKey),
+    securityGroupId,
+  };
+  const urlOf = <Urls>(compose: (endpoints: string[], password: string) => Urls): pulumi.Output<Urls> =>
+    pulumi
+      .all([outputs.endpoints, pulumi.secret(cluster.rootPassword)])
+      .apply(skipIfInputUndefined(([endpoints, password]) => compose(endpoints, password)));
+  const usersOf = <Description>(describe: (endpoints: string[], login: Login) => Description) =>
+    usersOutputOf(cluster, args.users, outputs.endpoints, describe);
+  return { cluster, outputs, password: pulumi.secret(cluster.rootPassword), urlOf, usersOf, serverGroupIds };
+}
 
-  // Read the addresses from the ports rather than from the cluster resource, so that they stay known in a preview.
+type CreatedMembers = ReturnType<typeof createMembers>;
+
+/** Reads the addresses from the ports rather than from the cluster resource, so that they stay known in a preview. */
+function memberOutputsOf(
+  { name, places, port }: ClusterDeclaration,
+  members: CreatedMembers["members"],
+  placed: CreatedMembers["placed"],
+) {
   const allAddresses = pulumi.all(members.map(({ address }) => address));
-  const addresses = allAddresses.apply((values) => values.filter(Boolean));
   const memberNames = places.map((place) => place.name);
   const placementByMember = (field: "zone" | "volumeType") =>
     pulumi.output(
@@ -59,23 +81,19 @@ export function createCluster(declaration: ClusterDeclaration) {
       ),
     );
   const acceptsClients = (address: string, index: number) => Boolean(address) && !places[index]!.hasNoClients;
-  const outputs = {
+  return {
     members: pulumi.output(memberNames),
-    addresses,
+    addresses: allAddresses.apply((values) => values.filter(Boolean)),
     endpoints: allAddresses.apply((values) => values.filter(acceptsClients).map((address) => `${address}:${port}`)),
-    caCertificate: caBundleOf(cluster),
-    sshPrivateKey: pulumi.output(generatedKey),
-    plan: cluster.plan,
-    status: cluster.status,
-    warnings: cluster.warnings.apply((warnings) => warnings ?? []),
     zones: placementByMember("zone"),
     volumeTypes: placementByMember("volumeType"),
     topology: allAddresses.apply((values) => renderMermaidDiagram(name, memberNames, values)),
-    securityGroupId,
   };
-  const urlOf = <Urls>(compose: (endpoints: string[], password: string) => Urls): pulumi.Output<Urls> =>
-    pulumi
-      .all([outputs.endpoints, pulumi.secret(cluster.rootPassword)])
-      .apply(skipIfInputUndefined(([endpoints, password]) => compose(endpoints, password)));
-  return { cluster, outputs, password: pulumi.secret(cluster.rootPassword), urlOf, serverGroupIds };
 }
+
+const clusterOutputsOf = (cluster: Cluster) => ({
+  caCertificate: caBundleOf(cluster),
+  plan: cluster.plan,
+  status: cluster.status,
+  warnings: cluster.warnings.apply((warnings) => warnings ?? []),
+});

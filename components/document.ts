@@ -1,4 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
+import { userInputsOf } from "./accounts";
 import { State } from "./arguments";
 import { openStackLoginSettingsOf } from "./login";
 import type { ClusterSpec } from "./spec";
@@ -26,6 +27,9 @@ export function buildClusterInputs({ name, resource, component, args, typeSpecif
     backup: args.backup && backup,
     skipFinalBackup: final ? undefined : (true as const),
     restoreFrom: args.restoreFrom,
+    databases: args.databases,
+    ...userInputsOf(args.users),
+    dropDatabases: args.dropDatabases,
     ...own,
     options: { ...own.options, packages, restartTrigger, upgradeTrigger, tuning },
   };

@@ -1,4 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
+import { urlCredentialsOf, type Login } from "./accounts";
 import { withInheritedAliases } from "./aliases";
 import { withDynamicProvider } from "./dynamicProvider";
 import { Unsafe, type ClusterArgs } from "./arguments";
@@ -49,6 +50,14 @@ export interface ConnectionStrings {
   sqlalchemy: string;
   /** URL for MariaDB Connector/J. It lists all members and has no password; pass the password to JDBC separately. */
   jdbc: string;
+}
+
+/** The login of a declared user of a Galera cluster. */
+export interface GaleraUser {
+  /** The given or generated password. */
+  password: string;
+  /** A URL for each kind of client. It names the first of the user's databases in alphabetical order. */
+  connectionStrings: ConnectionStrings;
 }
 
 /** Arguments of a Galera cluster. */
@@ -157,6 +166,8 @@ export class GaleraCluster extends pulumi.ComponentResource {
   declare readonly connectionStrings: pulumi.Output<ConnectionStrings>;
   /** Current password of `root` for clients, whether given or generated. Secret. */
   declare readonly rootPassword: pulumi.Output<string>;
+  /** The login of each declared user, by name. Secret. */
+  declare readonly users: pulumi.Output<Record<string, GaleraUser>>;
   /** PEM bundle of the trusted CA certificates, with which clients verify the members. The signing CA comes first. */
   declare readonly caCertificate: pulumi.Output<string>;
   /** The generated private SSH key of the members, in OpenSSH form. Not set if `access.privateKey` is given. Secret. */
@@ -232,6 +243,9 @@ export class GaleraCluster extends pulumi.ComponentResource {
     });
     const outputs = {
       ...common.outputs,
+      users: common.usersOf((endpoints, login) => ({
+        connectionStrings: buildUserConnectionStrings(endpoints, login),
+      })),
       connectionString: common.urlOf(
         (endpoints, password) =>
           `mysql://root:${encodeURIComponent(password)}@${endpoints.join(",")}/?ssl-mode=REQUIRED`,
@@ -249,19 +263,21 @@ export class GaleraCluster extends pulumi.ComponentResource {
 const binaryLogOptionOf = ({ backup, vendor }: GaleraClusterArgs): true | undefined =>
   (backup !== undefined && backup.pointInTimeDays !== 0 && vendor !== GaleraVendor.Percona) || undefined;
 
-/** Returns a connection string for each kind of client. */
-export function buildConnectionStrings(endpoints: string[], password: string): ConnectionStrings {
-  const [first] = endpoints;
-  const url = (scheme: string, encoded: string) => `${scheme}://root:${encoded}@${first}/`;
-  const encodedPassword = encodeURIComponent(password);
+/** Returns a connection string of `root` for each kind of client. */
+export const buildConnectionStrings = (endpoints: string[], password: string): ConnectionStrings =>
+  buildUserConnectionStrings(endpoints, { user: "root", password, database: "" });
+
+function buildUserConnectionStrings(endpoints: string[], { user, password, database }: Login): ConnectionStrings {
+  const url = (scheme: string, secret: string) =>
+    `${scheme}://${urlCredentialsOf({ user, password: secret })}@${endpoints[0]}/${encodeURIComponent(database)}`;
   return {
-    mysql2: url("mysql", encodedPassword),
-    mariadb: url("mariadb", encodedPassword),
+    mysql2: url("mysql", password),
+    mariadb: url("mariadb", password),
     // PyMySQL encodes a password as Latin-1, but MariaDB stored it as UTF-8. So write each UTF-8 byte as one Latin-1
     // character.
-    sqlalchemy: url("mysql+pymysql", encodeURIComponent(Buffer.from(password).toString("latin1"))),
+    sqlalchemy: url("mysql+pymysql", Buffer.from(password).toString("latin1")),
     // Omit the password: Connector/J does not URL-decode, so it would truncate a password that contains `&`.
-    jdbc: `jdbc:mariadb:sequential://${endpoints.join(",")}/`,
+    jdbc: `jdbc:mariadb:sequential://${endpoints.join(",")}/${database}`,
   };
 }
 

@@ -10,12 +10,14 @@ export type {
   RootVolumeArgs,
   VolumeArgs,
 } from "./arguments";
+export { Access } from "./accounts";
+export type { DatabaseArgs, User, UserArgs, UserWithUrl } from "./accounts";
 export { Verification } from "./backup";
 export type { BackupArgs, BackupStoreArgs, RestoreArgs, RetentionArgs, S3Args, SwiftArgs } from "./backup";
 export { CassandraCluster } from "./cassandra";
 export type { CassandraClusterArgs } from "./cassandra";
 export { GaleraCluster, GaleraVendor } from "./galera";
-export type { ConnectionStrings, GaleraClusterArgs, RecoveryArgs } from "./galera";
+export type { ConnectionStrings, GaleraClusterArgs, GaleraUser, RecoveryArgs } from "./galera";
 export { MongoDbCluster, MongoDbVendor } from "./mongodb";
 export type {
   MongoDbClusterArgs,

@@ -1,4 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
+import { mongoDbUrlOf, type UserWithUrl } from "./accounts";
 import { withInheritedAliases } from "./aliases";
 import { withDynamicProvider } from "./dynamicProvider";
 import { Unsafe, type ClusterArgs, type MemberOverrideArgs } from "./arguments";
@@ -183,6 +184,8 @@ export class MongoDbCluster extends pulumi.ComponentResource {
   declare readonly connectionString: pulumi.Output<string>;
   /** Current password of the user `admin`, whether given or generated. Secret. */
   declare readonly password: pulumi.Output<string>;
+  /** The login of each declared user, by name. Secret. */
+  declare readonly users: pulumi.Output<Record<string, UserWithUrl>>;
   /** PEM bundle of the trusted CA certificates, with which clients verify the members. The signing CA comes first. */
   declare readonly caCertificate: pulumi.Output<string>;
   /** Role of each member, by member name: `config`, `shard` or `router`. */
@@ -261,6 +264,7 @@ export class MongoDbCluster extends pulumi.ComponentResource {
     });
     const outputs = {
       ...common.outputs,
+      users: common.usersOf((routers, login) => ({ connectionString: mongoDbUrlOf(routers, login) })),
       connectionString: common.urlOf(
         (routers, password) => `mongodb://admin:${encodeURIComponent(password)}@${routers.join()}/?tls=true`,
       ),

@@ -1,4 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
+import { mongoDbUrlOf, type UserWithUrl } from "./accounts";
 import { withInheritedAliases } from "./aliases";
 import type { ClusterArgs } from "./arguments";
 import { createCluster, markCommonArgsAsSecret } from "./cluster";
@@ -79,6 +80,8 @@ export class MongoDbReplicaSet extends pulumi.ComponentResource {
   declare readonly connectionString: pulumi.Output<string>;
   /** Current password of the user `admin`, whether given or generated. Secret. */
   declare readonly password: pulumi.Output<string>;
+  /** The login of each declared user, by name. Secret. */
+  declare readonly users: pulumi.Output<Record<string, UserWithUrl>>;
   /** PEM bundle of the trusted CA certificates, with which clients verify the members. The signing CA comes first. */
   declare readonly caCertificate: pulumi.Output<string>;
   /** The generated private SSH key of the members, in OpenSSH form. Not set if `access.privateKey` is given. Secret. */
@@ -148,6 +151,9 @@ export class MongoDbReplicaSet extends pulumi.ComponentResource {
     });
     const outputs = {
       ...common.outputs,
+      users: common.usersOf((hosts, login) => ({
+        connectionString: `${mongoDbUrlOf(hosts, login)}&replicaSet=${replicaSet}`,
+      })),
       replicaSet: pulumi.output(replicaSet),
       connectionString: common.urlOf(
         (hosts, password) =>

@@ -1,4 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
+import { urlCredentialsOf, type UserWithUrl } from "./accounts";
 import { withInheritedAliases } from "./aliases";
 import { withDynamicProvider } from "./dynamicProvider";
 import { Unsafe, type ClusterArgs } from "./arguments";
@@ -168,6 +169,8 @@ export class RedisCluster extends pulumi.ComponentResource {
   declare readonly connectionString: pulumi.Output<string>;
   /** Current password of the user `default`, whether given or generated. Secret. */
   declare readonly password: pulumi.Output<string>;
+  /** The login of each declared user, by name. Secret. */
+  declare readonly users: pulumi.Output<Record<string, UserWithUrl>>;
   /** PEM bundle of the trusted CA certificates, with which clients verify the members. The signing CA comes first. */
   declare readonly caCertificate: pulumi.Output<string>;
   /** Members of each shard, by shard number. */
@@ -247,6 +250,7 @@ export class RedisCluster extends pulumi.ComponentResource {
     });
     const outputs = {
       ...common.outputs,
+      users: common.usersOf(([first], login) => ({ connectionString: `rediss://${urlCredentialsOf(login)}@${first}` })),
       connectionString: common.urlOf(
         ([first], password) => `rediss://default:${encodeURIComponent(password)}@${first}`,
       ),

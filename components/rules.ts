@@ -1,5 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import { z } from "zod";
+import { Access } from "./accounts";
 import { Locality, State, Tuning, Unsafe } from "./arguments";
 
 const must = (description: string) => ({ error: `must be ${description}` });
@@ -12,6 +13,11 @@ const flag = z.boolean(must("true or false"));
 const oneOf = (values: Record<string, string>) =>
   z.enum(Object.values(values), must(`one of ${Object.values(values).join(", ")}`));
 const byMember = (rule: z.ZodType) => z.record(z.string(), rule, must("an object keyed by member name"));
+const byName = (rule: z.ZodType) =>
+  z
+    .unknown()
+    .refine((value) => !isOutputOrPromise(value), { ...must("an object keyed by name"), abort: true })
+    .pipe(z.record(z.string(), rule, must("an object keyed by name")));
 /** Returns an object schema that rejects unknown keys, because they are usually typos. */
 const strictObject = <Shape extends z.ZodRawShape>(shape: Shape) =>
   z.strictObject(shape, {
@@ -142,6 +148,15 @@ const commonSchemas = {
     final: flag.optional(),
   }).optional(),
   restoreFrom: strictObject(checkedByProvider("to", "password", "cluster", "at")).optional(),
+  databases: byName(strictObject(checkedByProvider("replication"))).optional(),
+  users: byName(
+    strictObject({
+      access: byName(oneOf(Access)).optional(),
+      ...checkedByProvider("password", "formerPasswords"),
+      adopt: flag.optional(),
+    }),
+  ).optional(),
+  dropDatabases: stringList("the name of a database").optional(),
 };
 
 /** Schemas of the type-specific arguments that are validated here rather than by the provider. */
@@ -206,7 +221,7 @@ export function validateEachArgument(
   );
   const rules: [string[], z.ZodType][] = [
     ...Object.entries(commonSchemas)
-      .filter(([argument]) => !["access", "backup", "restoreFrom"].includes(argument))
+      .filter(([argument]) => !["access", "backup", "restoreFrom", "users"].includes(argument))
       .map(([argument, rule]) => [[argument], rule] as [string[], z.ZodType]),
     // The private key is validated when it is decrypted.
     ...Object.entries(access.shape)

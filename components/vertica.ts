@@ -1,4 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
+import { urlCredentialsOf, type UserWithUrl } from "./accounts";
 import { withInheritedAliases } from "./aliases";
 import { withDynamicProvider } from "./dynamicProvider";
 import { Unsafe, type BasicClusterArgs, type ClusterArgs } from "./arguments";
@@ -104,6 +105,8 @@ export class VerticaCluster extends pulumi.ComponentResource {
   declare readonly endpoints: pulumi.Output<string[]>;
   /** Current password of the superuser `dbadmin`, whether given or generated. Secret. */
   declare readonly dbadminPassword: pulumi.Output<string>;
+  /** The login of each declared user, by name. Secret. */
+  declare readonly users: pulumi.Output<Record<string, UserWithUrl>>;
   /** PEM bundle of the trusted CA certificates, with which clients verify the members. The signing CA comes first. */
   declare readonly caCertificate: pulumi.Output<string>;
   /** The generated private SSH key of the members, in OpenSSH form. Not set if `access.privateKey` is given. Secret. */
@@ -170,7 +173,14 @@ export class VerticaCluster extends pulumi.ComponentResource {
       },
       deferredChecks,
     });
-    const outputs = { ...common.outputs, dbadminPassword: common.password, serverGroupId: common.serverGroupIds[0]! };
+    const outputs = {
+      ...common.outputs,
+      users: common.usersOf(([first], login) => ({
+        connectionString: `vertica://${urlCredentialsOf(login)}@${first}/db`,
+      })),
+      dbadminPassword: common.password,
+      serverGroupId: common.serverGroupIds[0]!,
+    };
     Object.assign(this, outputs);
     this.registerOutputs(outputs);
   }

@@ -178,6 +178,10 @@ export interface ClusterArgs {
   backup?: pulumi.Inputs;
   skipFinalBackup?: true;
   restoreFrom?: pulumi.Inputs;
+  databases?: pulumi.Inputs;
+  users?: pulumi.Inputs;
+  userPasswords?: pulumi.Input<pulumi.Inputs>;
+  dropDatabases?: string[];
   /** The outputs of the cluster's `Journal` resource. The cluster stores only the parts that it needs. */
   journal?: pulumi.Inputs;
 }
@@ -258,6 +262,8 @@ export class Cluster extends pulumi.dynamic.Resource {
   declare readonly status: pulumi.Output<string>;
   declare readonly warnings: pulumi.Output<string[] | undefined>;
   declare readonly rootPassword: pulumi.Output<string>;
+  /** The given or generated password of each declared user. */
+  declare readonly currentPasswords: pulumi.Output<Record<string, string> | undefined>;
   declare readonly authority: pulumi.Output<{
     certificate: string;
     key: string;
@@ -270,7 +276,15 @@ export class Cluster extends pulumi.dynamic.Resource {
     super(
       provider,
       name,
-      { ...args, authority: undefined, plan: undefined, status: undefined, warnings: undefined, seen: undefined },
+      {
+        ...args,
+        authority: undefined,
+        plan: undefined,
+        status: undefined,
+        warnings: undefined,
+        seen: undefined,
+        currentPasswords: undefined,
+      },
       pulumi.mergeOptions(opts, {
         additionalSecretOutputs: [
           "access",
@@ -280,6 +294,8 @@ export class Cluster extends pulumi.dynamic.Resource {
           "formerKeys",
           "backup",
           "restoreFrom",
+          "userPasswords",
+          "currentPasswords",
         ],
       }),
       "datastores",

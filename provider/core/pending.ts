@@ -1,5 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
+import { withPendingAddOns } from "../addOns/pending";
 import type { BackupStatus } from "../backup/support";
+import type { AddOnInputs } from "../document/addOns";
 import type { InputsForPlanning } from "../document/changes";
 import { optionsWithDefaults, type Outputs } from "../document/inputs";
 import { hasUnknown } from "../document/unknowns";
@@ -34,7 +36,9 @@ function pendingBackupStatus(
  * and `news`. A preview plans from the marked statuses, because it cannot observe the members.
  */
 export function markPendingChanges(
-  olds: Pick<Outputs, "datastore" | "members" | "options" | "servers" | "backup" | "authorities"> & Passwords,
+  olds: Pick<Outputs, "datastore" | "members" | "options" | "servers" | "backup" | "authorities"> &
+    Passwords &
+    AddOnInputs,
   news: InputsForPlanning,
 ): (name: string, status: MemberStatus) => MemberStatus {
   const datastore = datastoreByName(news.datastore);
@@ -60,7 +64,8 @@ export function markPendingChanges(
   const isLoginChanging =
     datastore.backup.logsInWithAuthority && !isDeepStrictEqual(olds.authorities, news.authorities);
   const backups = pendingBackupStatus(olds, news, change.members || isLoginChanging === true);
-  return (name, status) => {
+  return (name, stored) => {
+    const status = withPendingAddOns(datastore.addOns, { olds, news }, name, stored);
     const changed = withPendingGrowth(
       { ...datastore.options.withPendingChange(status, change), ...backups },
       grownVolumeSize(olds.servers, news.servers, name),

@@ -1,4 +1,5 @@
 import type { z } from "zod";
+import type { AddOnSupport } from "../addOns/support";
 import type { BackupSupport } from "../backup/support";
 import type { Refused } from "../errors";
 import type { Guest } from "../guest/guest";
@@ -34,6 +35,7 @@ export interface Datastore<Options, Status extends MemberStatus, Action extends 
   disruption: DisruptionRules<Status>;
   actions: Actions<Options, Action>;
   backup: BackupSupport<Options>;
+  addOns: AddOnSupport<Options>;
   cli: Commands<Options>;
 }
 

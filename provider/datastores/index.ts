@@ -1,4 +1,5 @@
 import type { AnyDatastore } from "./datastore";
+import { withAddOns } from "./withAddOns";
 import { withBackups } from "./withBackups";
 
 /** A loader for each datastore. Loading is lazy, so that a preview loads only the datastores that it uses. */
@@ -17,6 +18,6 @@ const loaded = new Map<string, AnyDatastore>();
 export function datastoreByName(name: string): AnyDatastore {
   if (!Object.hasOwn(loaders, name))
     throw new Error(`unknown datastore ${JSON.stringify(name)}: must be one of ${Object.keys(loaders).join(", ")}`);
-  if (!loaded.has(name)) loaded.set(name, withBackups(name, loaders[name]!()));
+  if (!loaded.has(name)) loaded.set(name, withAddOns(withBackups(name, loaders[name]!())));
   return loaded.get(name)!;
 }

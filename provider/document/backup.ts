@@ -1,15 +1,6 @@
 import { z } from "zod";
+import { matching, must, object } from "./schemas";
 
-const must = (description: string) => ({ error: `must be ${description}` });
-const object = <Shape extends z.ZodRawShape>(shape: Shape) =>
-  z.strictObject(shape, {
-    error: (issue) =>
-      issue.code === "unrecognized_keys"
-        ? `cannot have the property ${issue.keys.join(", ")}. Valid properties: ${Object.keys(shape).join(", ")}`
-        : `must be an object with ${Object.keys(shape).join(", ")}`,
-  });
-const matching = (pattern: RegExp, description: string) =>
-  z.string(must(description)).regex(pattern, must(description));
 const count = (unit: string) => {
   const message = must(`a whole number of ${unit}, 0 to 1000`);
   return z.number(message).int(message).min(0, message).max(1000, message).optional();

@@ -1,4 +1,11 @@
 import { z } from "zod";
+import {
+  addOnArgumentNames,
+  addOnArgumentShape,
+  addOnHistoryShape,
+  generatedAddOnShape,
+  type AddOnArgumentName,
+} from "./addOns";
 import { backupHistoryShape, backupSchema, restoreSchema } from "./backup";
 
 /** A public SSH host key. Only the base64 part is required; a host name, key type or comment may accompany it. */
@@ -71,6 +78,10 @@ const journalEntry = z.object({
     recovery: z.object({ from: z.string(), evidence: z.string() }).optional(),
     backup: z.unknown().optional(),
     restoreFrom: z.literal(true).optional(),
+    ...(Object.fromEntries(addOnArgumentNames.map((name) => [name, z.unknown().optional()])) as Record<
+      AddOnArgumentName,
+      z.ZodOptional<z.ZodUnknown>
+    >),
   }),
 });
 export type JournalEntry = z.infer<typeof journalEntry>;
@@ -120,6 +131,8 @@ export const inputsSchema = z.object({
   /** Set by `backup.final: false`. It is separate from `backup`, because changing it needs no member. */
   skipFinalBackup: z.literal(true).optional(),
   restoreFrom: restoreSchema.optional(),
+  ...addOnArgumentShape,
+  ...generatedAddOnShape,
   /** The clouds.yaml entry used to call Nova. Default: the one in `login`. */
   cloud: z.string().optional(),
   /** The login settings of the OpenStack provider that manages the cluster's servers, without secrets. */
@@ -161,6 +174,7 @@ export const outputsSchema = inputsSchema.extend({
   /** SSH host keys, pinned on first use. A member's is stored under its server ID, the bastion's under `host:port`. */
   pins: z.record(z.string(), z.string()),
   ...backupHistoryShape,
+  ...addOnHistoryShape,
 });
 export type Outputs = z.infer<typeof outputsSchema>;
 

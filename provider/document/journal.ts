@@ -1,3 +1,4 @@
+import { addOnArgumentsOf, addOnHistoryAfter } from "./addOns";
 import { backupHistoryAfter } from "./backupHistory";
 import type { InputsForPlanning, RawProperties } from "./changes";
 import type { CertificateAuthority, Inputs, JournalEntry, Outputs } from "./inputs";
@@ -39,6 +40,7 @@ export function pickJournaledArguments(document: RawProperties): RunArguments {
   return toPlainJson({
     ...{ members, options, servers, privateKey: access.privateKey, rootPassword, formerPasswords, authorities },
     ...{ state, maintenance, forget, replace, recovery, backup, restoreFrom: restoreFrom && true },
+    ...addOnArgumentsOf(document),
   });
 }
 
@@ -74,6 +76,7 @@ export function withArgumentsOfRun<T extends Pick<InputsForPlanning, "options" |
   return toPlainJson({
     ...document,
     ...{ members, servers, formerPasswords, authorities, state, forget, replace, recovery, backup },
+    ...addOnArgumentsOf(run),
     options: withTuningVersion(options, document.options),
     rootPassword: run.rootPassword ?? document.rootPassword,
   });
@@ -100,7 +103,7 @@ export function membersPossiblyInCluster(
  * - The status becomes `failed`.
  * - Members and SSH keys that those runs may have added are included.
  * - Flavors and images that those runs may have changed are marked as unknown.
- * - Backups that those runs may have switched on, and a restore that they may have begun, are recorded.
+ * - Backups and other features that those runs may have switched on, and a restore that they may have begun, are recorded.
  */
 export function stateAfterInterruptedRuns(stored: Outputs, runs: RunArguments[], desired: Inputs["members"]): Outputs {
   if (runs.length === 0) return stored;
@@ -124,6 +127,7 @@ export function stateAfterInterruptedRuns(stored: Outputs, runs: RunArguments[],
     failure: ["it was interrupted"],
     known,
     ...backupHistoryAfter(stored, runs),
+    ...addOnHistoryAfter(stored, runs),
     flavors: markUncertain(stored.flavors, requestedFlavorOf),
     images: markUncertain(stored.images, requestedImageOf),
     ...(formerKeys.length > 0 && { formerKeys }),

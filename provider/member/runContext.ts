@@ -1,3 +1,4 @@
+import type { AddOnInputs } from "../document/addOns";
 import type { BackupArguments, RestoreArguments } from "../document/backup";
 import type { CertificateAuthority } from "../document/inputs";
 import type { Guest } from "../guest/guest";
@@ -25,6 +26,8 @@ export interface RunContext<Options = unknown> {
   /** The name of the cluster's folder in the store. Set if the cluster has backups or has ever had them. */
   backupId?: string;
   restoreFrom?: RestoreArguments;
+  /** Set if the cluster has an optional feature, such as declared users, or has ever had one. */
+  addOns?: AddOnInputs;
   /**
    * Whether the members are only being inspected for a report. If so, the inspection must not wait or start anything.
    */

@@ -12,8 +12,12 @@ export interface ApprovalRule<Action extends string = string> {
   required: "never" | "unlessResuming" | "always";
   /** Other actions that also approve this action for the same member. For example, a listed resize allows a restart. */
   coveredBy?: readonly Action[];
-  /** Set if the step acts on the member that `Step.argument` names. Approval then ignores `Step.on`. */
-  affects?: "argument";
+  /**
+   * Set if approval ignores `Step.on`:
+   * - `argument`: The step acts on the member that `Step.argument` names.
+   * - `object`: The step destroys what `Step.argument` names. Exactly that must be listed, even in a resumed run.
+   */
+  affects?: "argument" | "object";
 }
 
 export type ApprovalRules<Action extends string = string> = Record<Action, ApprovalRule<Action>>;
@@ -61,6 +65,8 @@ export function unapprovedSteps(plan: Step[], approved: ApprovedPlan, rules: App
     // An idle server's database is already down, so resizing or rebuilding it disrupts nothing.
     if (required === "never" || step.argument === "idle") return [];
     if (required === "unlessResuming" && approved.resuming) return [];
+    if (rules[step.do]!.affects === "object")
+      return approvedSteps.some((each) => each.do === step.do && each.argument === step.argument) ? [] : [step];
     const listed = approvedSteps.filter((each) => each.do === step.do || coveredBy.includes(each.do));
     const isForAnyMember = approved.resuming || step.on.length === 0 || listed.some(({ on }) => on.length === 0);
     if (listed.length > 0 && isForAnyMember) return [];

@@ -2,23 +2,16 @@ import type { dynamic } from "@pulumi/pulumi";
 import { datastoreByName } from "../datastores";
 import { backupSchema, restoreSchema } from "../document/backup";
 import type { InputsForPlanning, RawProperties } from "../document/changes";
-import { optionsWithDefaults, validationFailuresOf, type Outputs } from "../document/inputs";
+import { optionsWithDefaults, type Outputs } from "../document/inputs";
 import { differingKeys, hasUnknown, isUnknown } from "../document/unknowns";
-
-/** Checks whether a value, or an object that contains it, is unknown in a preview. */
-const isUnknownAt = (value: unknown, [key, ...rest]: string[]): boolean =>
-  isUnknown(value) || (key !== undefined && isUnknownAt((value as RawProperties | undefined)?.[key], rest));
+import { validateKnownValues } from "./knownValues";
 
 /** Validates `backup` and `restoreFrom`, as far as their values are known. */
 export function validateBackupArguments(news: RawProperties): dynamic.CheckFailure[] {
-  const failures = Object.entries({ backup: backupSchema, restoreFrom: restoreSchema })
-    .flatMap(([argument, schema]) =>
-      validationFailuresOf(schema.optional(), news[argument]).map(({ property, reason }) => ({
-        property: [argument, property].filter(Boolean).join("."),
-        reason,
-      })),
-    )
-    .filter(({ property }) => !isUnknownAt(news, property.split(".")));
+  const failures = validateKnownValues(
+    { backup: backupSchema.optional(), restoreFrom: restoreSchema.optional() },
+    news,
+  );
   return failures.length > 0 ? failures : checkPointInTime(news as InputsForPlanning);
 }
 

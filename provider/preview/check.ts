@@ -10,6 +10,7 @@ import { describeSteps } from "../planning/step";
 import { defaultCaNames } from "../security/authorities";
 import { listAuthorities, combineAuthorities } from "../security/bundle";
 import { newAuthority } from "../security/certificates";
+import { generateAddOnInputs } from "./addOns";
 import { unknownSettingWarnings } from "./unknownSettings";
 import { inputsFromJournal, checkChangeIsJournaled, type JournalData } from "./journal";
 import {
@@ -56,7 +57,8 @@ async function completeDocument(
 
   const { rootPassword, options } = valuesChosenAtCreation(before, news);
   const { revision, unfinished } = inputsFromJournal(before, journal);
-  const desired = { ...news, options, rootPassword, ...toPlainJson({ revision, unfinished }) };
+  const generated = await generateAddOnInputs(before, news);
+  const desired = { ...news, options, rootPassword, ...generated, ...toPlainJson({ revision, unfinished }) };
   const pending = pendingMoves(places);
   const problems = await validateClusterChange(before, desired);
   problems.push(
@@ -64,7 +66,11 @@ async function completeDocument(
     ...checkChangeIsJournaled(journal, news),
   );
   const complete = (authority: unknown, plan: Inputs["plan"]) => ({
-    inputs: { ...desired, ...markValuesAsSecret({ rootPassword, authority, ...(unfinished && { unfinished }) }), plan },
+    inputs: {
+      ...desired,
+      ...markValuesAsSecret({ rootPassword, authority, ...generated, ...(unfinished && { unfinished }) }),
+      plan,
+    },
     failures: problems.map(redactCheckFailure),
   });
   // Do not create a CA for a change that is refused.

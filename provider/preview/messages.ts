@@ -10,8 +10,9 @@ import { datastoreByName } from "../datastores";
 export function toUserArgumentName({ datastore }: RawProperties, property: string): string {
   if (property === "rootPassword") return datastoreByName(datastore as string).options.passwordArgument;
   if (property === "skipFinalBackup") return "backup.final";
+  if (property === "userPasswords") return "users' passwords";
   if (property === "options.racks") return "availabilityZones";
-  return property === "resource" ? "name" : property.replace(/^options\./, "");
+  return property === "resource" ? "name" : property.replace(/^options\./, "").replace(/^userPasswords/, "users");
 }
 
 /**

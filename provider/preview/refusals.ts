@@ -18,6 +18,7 @@ import { errorMessage } from "../errors";
 import { memberNamesOf } from "../planning/spec";
 import { defaultCaNames, checkCaListChange } from "../security/authorities";
 import { isSshKeyChanging } from "../security/sshKeys";
+import { validateAddOnArguments } from "./addOns";
 import { validateBackupArguments } from "./backups";
 import { checkMisspeltSettings } from "./unknownSettings";
 import { toUserArgumentName, failuresWithArgumentNames } from "./messages";
@@ -76,7 +77,7 @@ function schemaFailures(news: RawProperties): Failures {
       reason: why,
     }));
   });
-  return [...failures, ...validateBackupArguments(news)];
+  return [...failures, ...validateBackupArguments(news), ...validateAddOnArguments(news)];
 }
 
 /** Rejects a password that appears more than once across `rootPassword` and `formerPasswords`. */

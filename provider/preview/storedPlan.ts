@@ -1,3 +1,5 @@
+import { withPendingAddOns } from "../addOns/pending";
+import type { AddOnInputs } from "../document/addOns";
 import { defaultCaNames, restoreOmittedCaNames } from "../security/authorities";
 import type { BackupHistory } from "../document/backup";
 import { backupHistoryAfter, desiredBackupsOf } from "../document/backupHistory";
@@ -45,6 +47,7 @@ export type StoredCluster = Pick<
 > &
   Partial<Pick<Outputs, "flavors" | "images" | "notRebuildable" | "formerKeys" | "revision" | "backup">> &
   BackupHistory &
+  AddOnInputs &
   Passwords;
 
 /** A change from the stored state to the desired inputs, with lists of the members before and after it. */
@@ -84,7 +87,10 @@ export function planClusterCreation(document: InputsForPlanning): Step[] {
   const backups = desiredBackupsOf({ ...document, ...(restoreFrom && { restoring: true }) });
   const datastore = datastoreByName(document.datastore);
   const desired = buildDesiredState({ members, authorities, options: knownOptions(document), backups });
-  const observed = Object.fromEntries(desired.members.map((name) => [name, datastore.model.newServer]));
+  const change = { olds: { members: [] }, news: document };
+  const observed = Object.fromEntries(
+    desired.members.map((name) => [name, withPendingAddOns(datastore.addOns, change, name, datastore.model.newServer)]),
+  );
   return planCluster(datastore, desired, observed).steps;
 }
 

@@ -7,6 +7,7 @@ import { datastoreByName } from "../datastores";
 import { pickFields } from "../member/model";
 import type { RunContext } from "../member/runContext";
 import { GuestConnections } from "../guest/guests";
+import { addOnArgumentsOf, passwordsOfUser, type AddOnInputs } from "../document/addOns";
 import type { BackupHistory } from "../document/backup";
 import { desiredBackupsOf } from "../document/backupHistory";
 import { optionsWithDefaults, type Inputs, type Outputs } from "../document/inputs";
@@ -49,7 +50,7 @@ export function acceptRebuiltHostKeys(
  * record the servers' images, so it must also call `acceptRebuiltHostKeys`.
  */
 export function connectToCluster(
-  source: (Inputs & BackupHistory) | Outputs,
+  source: (Inputs & BackupHistory & AddOnInputs) | Outputs,
   { leaving, pins, former = [], seconds, log }: ConnectionOptions,
 ) {
   const run = randomUUID();
@@ -62,6 +63,7 @@ export function connectToCluster(
     former,
     secrets: [
       ...acceptedPasswordsOf(source),
+      ...Object.keys(source.users ?? {}).flatMap((name) => passwordsOfUser(source, name)),
       source.access.privateKey,
       ...former,
       ...[source.access.bastion?.privateKey].filter((key) => key !== undefined),
@@ -91,6 +93,9 @@ export function connectToCluster(
     passwords: acceptedPasswordsOf(source),
     authority: source.authority,
     ...pickFields(source, ["backup", "backupId", "restoreFrom"]),
+    ...(source.usedAddOns && {
+      addOns: { ...addOnArgumentsOf(source), ...pickFields(source, ["currentPasswords", "usedAddOns"]) },
+    }),
     rollout: {},
     guest: guests.reach,
   };

@@ -3,6 +3,7 @@ import { storedFlavorsAndImages, ServerUpdater } from "../cloud/serverUpdater";
 import type { NovaClient } from "../cloud/nova";
 import { datastoreByName } from "../datastores";
 import type { AnyDatastore } from "../datastores/datastore";
+import { addOnHistoryAfter } from "../document/addOns";
 import type { BackupHistory } from "../document/backup";
 import { backupHistoryAfter } from "../document/backupHistory";
 import type { RawProperties } from "../document/changes";
@@ -41,7 +42,7 @@ export function createClusterUpdateRun(raw: RawProperties, stored?: Outputs): Cl
   const keysOfRuns = { access: news.access, formerKeys: runs.map(({ privateKey }) => privateKey) };
   const former = previousPrivateKeys(news.access.privateKey, olds ?? keysOfRuns);
   const cloud = createLazyNovaClient(news);
-  const history = backupHistoryAfter(olds, [...runs, news]);
+  const history = { ...backupHistoryAfter(olds, [...runs, news]), ...addOnHistoryAfter(olds, [...runs, news]) };
   const { guests, cluster } = connectToCluster(
     { ...news, ...history },
     { leaving, pins: olds?.pins ?? {}, former, log: console.log },

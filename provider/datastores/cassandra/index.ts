@@ -1,6 +1,7 @@
 import type { Datastore } from "../datastore";
 import { dataPath } from "./configuration";
 import { actionApprovalRules } from "./approval";
+import { accountSupport } from "./addOns/accounts";
 import { backupSupport } from "./backup/support";
 import { statusWithPendingChange } from "./change";
 import { findUnknownSettings } from "./unknownSettings";
@@ -30,5 +31,6 @@ export const cassandra: Datastore<Options, Status, Action> = {
   disruption: { maxUnavailable: maxUnavailableMembers },
   actions: { handlers: handlersByAction, approval: actionApprovalRules },
   backup: backupSupport,
+  addOns: { accounts: accountSupport },
   cli: { dataDirectory: dataPath, report: reportMemberStatus, command: runCqlCommand, stdinCommand: cqlStdinCommand },
 };

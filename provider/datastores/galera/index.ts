@@ -1,6 +1,7 @@
 import type { Datastore } from "../datastore";
 import { dataPath } from "./settings/configuration";
 import { actionApprovalRules } from "./approval";
+import { accountSupport } from "./addOns/accounts";
 import { backupSupport } from "./backup/support";
 import { checkRoomForLogs } from "./capacity";
 import { statusWithPendingChange } from "./change";
@@ -41,6 +42,7 @@ export const galera: Datastore<Options, Status, Action> = {
     pauseRecovery: pauseAutomaticRecovery,
   },
   backup: backupSupport,
+  addOns: { accounts: accountSupport },
   cli: {
     dataDirectory: dataPath,
     report: reportMemberStatus,

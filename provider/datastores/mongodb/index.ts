@@ -1,6 +1,7 @@
 import type { Datastore } from "../datastore";
 import { dataDirectoryPath } from "./configuration";
 import { actionApprovalRules } from "./approval";
+import { accountSupport } from "./addOns/accounts";
 import { backupSupport } from "./backup/support";
 import { replicaStatusWithPendingChange, statusWithPendingChange } from "./change";
 import { hostRequirements } from "./requirements";
@@ -29,6 +30,7 @@ export const mongodb: Datastore<Options, Status, Action> = {
   disruption: { maxUnavailable: maxUnavailableMembers },
   actions: { handlers: handlersByAction, approval: actionApprovalRules },
   backup: backupSupport,
+  addOns: { accounts: accountSupport },
   cli: { dataDirectory: dataDirectoryPath, report: reportMemberStatus, command: evalInMongosh },
 };
 

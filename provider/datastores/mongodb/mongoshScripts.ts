@@ -12,7 +12,7 @@ export interface Login {
 /** Returns the source of a mongosh function that connects to the member's local server. */
 const connectFunctionSource = (member: string): string => `function connectAs(login, milliseconds) {
   const { user, password = fs.readFileSync("${keyFile}", "utf8").trim(), source } = login ?? { password: "" };
-  const [before, after] = login ? [user + ":" + encodeURIComponent(password) + "@", "&authSource=" + source] : ["", ""];
+  const [before, after] = login ? [encodeURIComponent(user) + ":" + encodeURIComponent(password) + "@", "&authSource=" + source] : ["", ""];
   const options = "directConnection=true&serverMonitoringMode=poll&tls=true&tlsCAFile=${caCertificateFile}&serverSelectionTimeoutMS=20000&socketTimeoutMS=";
   return new Mongo("mongodb://" + before + "127.0.0.1:${portsByRole[roleOf(member)]}/?" + options + milliseconds + after);
 }`;

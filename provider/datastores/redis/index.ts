@@ -1,6 +1,7 @@
 import type { Datastore } from "../datastore";
 import { dataPath } from "./settings/configuration";
 import { actionApprovalRules } from "./approval";
+import { accountSupport } from "./addOns/accounts";
 import { backupSupport } from "./backup/support";
 import { checkDataFitsInMemory } from "./capacity";
 import { statusWithPendingChange } from "./change";
@@ -33,5 +34,6 @@ export const redis: Datastore<Options, Status, Action> = {
   disruption: { maxUnavailable: maxUnavailableMembers, checkReplaceable: checkServersCanBeReplaced },
   actions: { handlers: handlersByAction, approval: actionApprovalRules },
   backup: backupSupport,
+  addOns: { accounts: accountSupport },
   cli: { dataDirectory: dataPath, report: reportMemberStatus, command: runCliCommand },
 };

@@ -8,8 +8,9 @@ import { dataPath, type VerticaContext } from "./layout";
  * - `password` holds a hash of the current password.
  * - `license` holds a hash of the installed licence.
  * - `parameters` lists the configuration parameters that this package has set.
+ * - `users` holds a hash of each declared user's password.
  */
-type Note = "password" | "license" | "parameters";
+type Note = "password" | "license" | "parameters" | "users";
 
 const notePath = (note: Note): string => `${dataPath}/${note}.note`;
 

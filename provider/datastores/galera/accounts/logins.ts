@@ -87,13 +87,13 @@ export async function observeMariadbAccounts(guest: GaleraGuest, passwords: Pass
 }
 
 /**
- * Returns the text of a client options file for logging in as the administrator. The client runs on the member, but
+ * Returns the text of a client options file for logging in, by default as the administrator. The client runs on the member, but
  * connects over TCP with TLS and a password, as a remote client would.
  */
-export const administratorClientOptions = (guest: GaleraGuest, password: string): string =>
+export const administratorClientOptions = (guest: GaleraGuest, password: string, user = "root"): string =>
   [
     "[client]",
-    "user=root",
+    `user=${escapeMariadbValue(user)}`,
     `password=${escapeMariadbValue(password)}`,
     "host=127.0.0.1",
     `ssl-ca=${certificateDirectory}/ca.pem`,
@@ -112,7 +112,7 @@ interface AuthMethod {
  * Parses a user's JSON from `mysql.global_priv`, and returns one string for each authentication method. The string is
  * the password hash for `mysql_native_password`, and the plugin's name for any other plugin.
  */
-function parseAuthMethods(privilegesJson: string): string[] {
+export function parseAuthMethods(privilegesJson: string): string[] {
   if (privilegesJson.trim() === "") return [];
   const { auth_or: others = [], ...primary }: AuthMethod & { auth_or?: AuthMethod[] } = JSON.parse(privilegesJson);
   return [primary, ...others].flatMap(({ plugin, authentication_string: hash }) => {

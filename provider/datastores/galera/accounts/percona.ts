@@ -26,27 +26,37 @@ export async function observePerconaAccounts(guest: GaleraGuest, passwords: Pass
   };
 }
 
-const acceptsPassword = async (guest: GaleraGuest, password: string): Promise<boolean> =>
+export const acceptsPassword = async (guest: GaleraGuest, password: string, user?: string): Promise<boolean> =>
   (await guest.probe(
     "mysql --defaults-file=/dev/stdin --ssl-mode=VERIFY_CA --batch --skip-column-names -e 'SELECT 1' 2>/dev/null || true",
-    administratorClientOptions(guest, password),
+    administratorClientOptions(guest, password, user),
   )) === "1\n";
 
 /**
- * Creates or repairs the administrator account on one member, which replicates it to the others. MySQL's dual passwords
- * keep the previous password valid while the new one is set, so clients can log in throughout a rotation.
+ * Returns the statements that create an account or correct its login. MySQL's dual passwords keep the previous password
+ * valid while the new one is set, so clients can log in throughout a rotation.
  */
-export async function setUpPerconaAccounts(guest: GaleraGuest, [current, previous]: Passwords): Promise<void> {
+export function perconaLoginStatements(account: string, [current, previous]: string[]): string[] {
   const setPasswordStatement = (password: string) =>
-    `ALTER USER ${administrator} IDENTIFIED BY ${quoteSqlString(password)} RETAIN CURRENT PASSWORD`;
+    `ALTER USER ${account} IDENTIFIED BY ${quoteSqlString(password)} RETAIN CURRENT PASSWORD`;
+  return [
+    `CREATE USER IF NOT EXISTS ${account} IDENTIFIED WITH caching_sha2_password BY ${quoteSqlString(current!)}`,
+    `ALTER USER ${account} REQUIRE SSL PASSWORD EXPIRE NEVER ACCOUNT UNLOCK`,
+    previous !== undefined && setPasswordStatement(previous),
+    setPasswordStatement(current!),
+    previous === undefined && `ALTER USER ${account} DISCARD OLD PASSWORD`,
+  ].filter((statement) => statement !== false);
+}
+
+/** Creates or repairs the administrator account on one member, which replicates it to the others. */
+export async function setUpPerconaAccounts(guest: GaleraGuest, passwords: Passwords): Promise<void> {
   const statements = [
     ...restoreLocalRootSql(guest),
-    `CREATE USER IF NOT EXISTS ${administrator} IDENTIFIED WITH caching_sha2_password BY ${quoteSqlString(current)}`,
-    `ALTER USER ${administrator} REQUIRE SSL PASSWORD EXPIRE NEVER ACCOUNT UNLOCK`,
-    `GRANT ALL PRIVILEGES ON *.* TO ${administrator} WITH GRANT OPTION`,
-    previous !== undefined && setPasswordStatement(previous),
-    setPasswordStatement(current),
-    previous === undefined && `ALTER USER ${administrator} DISCARD OLD PASSWORD`,
-  ].filter(Boolean);
+    ...perconaLoginStatements(administrator, passwords).toSpliced(
+      2,
+      0,
+      `GRANT ALL PRIVILEGES ON *.* TO ${administrator} WITH GRANT OPTION`,
+    ),
+  ];
   await guest.run(runSqlFromStdinScript(guest), statements.map((statement) => `${statement};\n`).join(""));
 }

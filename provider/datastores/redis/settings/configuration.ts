@@ -60,6 +60,8 @@ export const dataPath = `${mountPoint}/${dataDirectory}`;
 export const nodesConfFile = "cluster/nodes.conf";
 export const configDirectory = "/etc/datastores/redis";
 export const configFile = `${configDirectory}/server.conf`;
+/** The file with the declared users. The server reads every file of this suffix at its start. */
+export const usersFile = `${configDirectory}/declared.users`;
 /**
  * The file that records which settings the running server uses, in the format of `renderConfigHeader`. It is written at
  * each start, and updated when settings are changed at runtime.

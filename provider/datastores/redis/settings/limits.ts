@@ -1,4 +1,4 @@
-import { configFile } from "./configuration";
+import { configDirectory, configFile } from "./configuration";
 import { canonicalSettingName, normalizeSettingValue, type Options } from "../options";
 import { tuningFile } from "./tuning";
 
@@ -61,6 +61,7 @@ export function writeStartupConfigScript({ persistence, tuning }: Pick<Options, 
     ...Object.entries(settings).map(([name, value]) => `echo ${name} ${value}`),
     tuning && `cat ${tuningFile}`,
     `echo include ${configFile}`,
+    `find ${configDirectory} -name '*.users' | sed 's/^/include /'`,
   ].filter(Boolean);
   return [
     "read -r name kib unit </proc/meminfo",

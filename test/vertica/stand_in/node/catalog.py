@@ -74,6 +74,7 @@ def new(name: str, nodes: list[Json], superuser: Json, licence: Json) -> Json:
         "licence": licence,
         "nodes": {node["name"]: new_node(node, joined=True) for node in nodes},
         "tables": {},
+        "schemas": {},
         "superuser": superuser["name"],
         "users": {superuser["name"]: {"password": new_password(superuser["password"])}},
         "creators": [],

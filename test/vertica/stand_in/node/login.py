@@ -45,7 +45,7 @@ def method_for(catalog: Json, client: Json) -> str:
 def authenticate(peer: socket.socket, catalog: Json, client: Json) -> str:
     """Gives the method by which the client came in."""
     method = method_for(catalog, client)
-    if method == "reject":
+    if method == "reject" or catalog["users"].get(client["user"], {}).get("locked"):
         raise refusal("login-rejected", user=client["user"])
     if method == "trust":
         return method

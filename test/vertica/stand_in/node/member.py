@@ -147,8 +147,8 @@ class Node:
             "recovery": self.recovery,
         }
 
-    def close_sessions(self, spared: str) -> None:
-        for session, (peer, _) in list(self.sessions.items()):
-            if session != spared:
+    def close_sessions(self, spared: str, user: str | None = None) -> None:
+        for session, (peer, facts) in list(self.sessions.items()):
+            if session != spared and user in (None, facts["user"]):
                 with suppress(OSError):
                     socket.socket.shutdown(peer, socket.SHUT_RDWR)

@@ -33,6 +33,10 @@ def alter_user(request: Request) -> None:
     user["password"] = new_password(request["password"])
 
 
+def lock_user(request: Request) -> None:
+    request.existing("users", request["name"])["locked"] = request["switch"] == "lock"
+
+
 def drop_user(request: Request) -> None:
     name, catalog = request["name"], request.catalog
     if request["optional"] and name not in catalog["users"]:
@@ -42,8 +46,8 @@ def drop_user(request: Request) -> None:
         raise refusal("still-needed")
     del catalog["users"][name]
     catalog["creators"] = [user for user in catalog["creators"] if user != name]
-    for table in catalog["tables"].values():
-        table["grants"].pop(name, None)
+    for granted in [*catalog["tables"].values(), *catalog["schemas"].values()]:
+        granted["grants"].pop(name, None)
     for record in catalog["records"].values():
         record["granted"] = [user for user in record["granted"] if user != name]
 
@@ -91,6 +95,7 @@ RECORD = r"authentication (?P<name>\w+)"
 FORMS: list[Form] = [
     (rf"create user (?P<name>\w+)(?: {PASSWORD})?", "CREATE USER", create_user),
     (rf"alter user (?P<name>\w+) {PASSWORD}(?: replace (?P<old>{STRING}))?", "ALTER USER", alter_user),
+    (r"alter user (?P<name>\w+) account (?P<switch>lock|unlock)", "ALTER USER", lock_user),
     (r"drop user (?P<optional>if exists )?(?P<name>\w+)", "DROP USER", drop_user),
     (
         rf"create {RECORD} method (?P<method>{STRING})"

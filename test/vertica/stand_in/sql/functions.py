@@ -98,6 +98,11 @@ class Functions:
         self._leader.each(self._leader.catalog["up"], "close_sessions", lambda _: {"spared": self._client["id"]})
         return "Close all sessions command sent. Check v_monitor.sessions for progress."
 
+    def close_user_sessions(self, user: str) -> str:
+        arguments = {"spared": self._client["id"], "user": user}
+        self._leader.each(self._leader.catalog["up"], "close_sessions", lambda _: arguments)
+        return f"Close all sessions for user {user} sent. Check v_monitor.sessions for progress."
+
     def shutdown(self, force: str = "false") -> str:
         facts = self._leader.each(self._leader.catalog["up"], "facts").values()
         if force != "true" and sum(len(node["sessions"]) for node in facts) > 1:

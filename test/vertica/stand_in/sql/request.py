@@ -50,6 +50,7 @@ KINDS = {
     "certificates": "Certificate",
     "nodes": "Node",
     "tables": "Table",
+    "schemas": "Schema",
 }
 
 # The pattern of a statement's shape, the tag that answers it, and its function.

@@ -5,11 +5,11 @@ import re
 from ..node.leader import Leader
 from ..places import Json
 from ..rules import not_imitated, refusal
-from . import accounts, functions, nodes, parameters, query, tables, tls
+from . import accounts, functions, nodes, parameters, query, schemas, tables, tls
 from .request import Request
 from .text import Statement
 
-FORMS = [*tables.FORMS, *accounts.FORMS, *parameters.FORMS, *nodes.FORMS, *tls.FORMS]
+FORMS = [*tables.FORMS, *schemas.FORMS, *accounts.FORMS, *parameters.FORMS, *nodes.FORMS, *tls.FORMS]
 # These look for themselves who may run them.
 OPEN_TO_ALL = (tables.create, tables.drop, accounts.alter_user)
 

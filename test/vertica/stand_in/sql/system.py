@@ -184,9 +184,21 @@ def sessions(leader: Leader) -> Rows:
             yield [*known, "Server" if client["tls"] else "None", client["method"].capitalize()]
 
 
-@system_table("v_catalog", "user_name is_super_user:boolean")
+@system_table("v_catalog", "user_name is_super_user:boolean is_locked:boolean")
 def users(leader: Leader) -> Rows:
-    return ([name, name == leader.catalog["superuser"]] for name in leader.catalog["users"])
+    for name, user in leader.catalog["users"].items():
+        yield [name, name == leader.catalog["superuser"], user.get("locked", False)]
+
+
+@system_table("v_catalog", "schema_name")
+def schemata(leader: Leader) -> Rows:
+    return ([name] for name in ["public", "v_catalog", "v_monitor", *leader.catalog["schemas"]])
+
+
+@system_table("v_catalog", "grantee object_type object_name privileges_description")
+def grants(leader: Leader) -> Rows:
+    for name, schema in leader.catalog["schemas"].items():
+        yield from ([user, "SCHEMA", name, ", ".join(rights).upper()] for user, rights in schema["grants"].items())
 
 
 @system_table("v_catalog", "auth_name is_auth_enabled auth_host_type auth_host_address auth_method auth_priority:int")

@@ -29,10 +29,19 @@ def column_of(tokens: list[str]) -> Json:
     return {"name": found["name"], "type": TYPES[found["type"]], "length": length, "required": bool(found["required"])}
 
 
+def schema_of(table: str) -> str:
+    return table.split("__")[0] if "__" in table else "public"
+
+
 def create(request: Request) -> None:
     catalog, user = request.catalog, request.client["user"]
-    if user != catalog["superuser"] and not {user, "public"} & set(catalog["creators"]):
-        raise refusal("no-privilege", what="schema public")
+    schema = schema_of(request["name"])
+    if schema == "public":
+        may_create = bool({user, "public"} & set(catalog["creators"]))
+    else:
+        may_create = {"usage", "create"} <= set(request.existing("schemas", schema)["grants"].get(user, []))
+    if user != catalog["superuser"] and not may_create:
+        raise refusal("no-privilege", what=f"schema {schema}")
     if request["optional"] and request["name"] in catalog["tables"]:
         return
     layout = rebalance.new_layout(catalog, catalog["k"] + 1)
@@ -75,6 +84,10 @@ def permitted(catalog: Json, user: str, name: str, right: str) -> Json:
     if not table:
         raise refusal("no-such-table", name=name)
     rights = [*table["grants"].get(user, []), *table["grants"].get("public", [])]
+    if schema := catalog["schemas"].get(schema_of(name)):
+        rights += schema["grants"].get(user, [])
+        if user != catalog["superuser"] and "usage" not in rights:
+            raise refusal("no-privilege", what=f"schema {schema_of(name)}")
     if user not in (catalog["superuser"], table["owner"]) and right not in rights:
         raise refusal("no-privilege", what=f"relation {name}")
     return table

@@ -14,6 +14,9 @@ TOKEN = re.compile(
     re.VERBOSE | re.DOTALL,
 )
 
+# See schemas.py.
+TABLE_IN_SCHEMA = re.compile(r"\b(from|into|join|table|exists|copy) (?!public |v_catalog |v_monitor )(\w+) \. (\w+)")
+
 
 def split(script: str) -> list[str]:
     """The statements of a script, without their semicolons."""
@@ -45,8 +48,9 @@ class Statement:
 
     def __init__(self, source: str) -> None:
         self.strings: list[str] = []
-        self.tokens = [self.shape_of(token) for token in TOKEN.finditer(source) if not token["blank"]]
-        self.shape = " ".join(self.tokens)
+        shape = " ".join(self.shape_of(token) for token in TOKEN.finditer(source) if not token["blank"])
+        self.shape = TABLE_IN_SCHEMA.sub(r"\1 \2__\3", shape)
+        self.tokens = self.shape.split(" ")
 
     def shape_of(self, token: re.Match[str]) -> str:
         if token["string"]:
