@@ -115,7 +115,10 @@ const importRules = [
     place: ["provider/lifecycle.ts"],
     forbidden: [ssh, zod, ejs, modules("^\\./run(/|$)", "a preview does not load ./run: import it late")],
   },
-  { place: ["provider/document/{inputs,backup,addOns,schemas}.ts"], forbidden: [ssh, ejs, layerRule("document")] },
+  {
+    place: ["provider/document/{inputs,backup,addOns,moveSource,schemas}.ts"],
+    forbidden: [ssh, ejs, layerRule("document")],
+  },
   { place: ["provider/member/template.ts"], forbidden: [ssh, zod, layerRule("member")] },
   { place: ["provider/guest/{ssh,commands}.ts"], forbidden: [zod, ejs, layerRule("guest")] },
   {
@@ -137,7 +140,7 @@ const importRules = [
     forbidden: [
       evaluatesOnly("requirement checks do no I/O", [
         ...["./clusterRequest", "./earlyChecks", "./memory", "./quota", "./refusals", "./cloudResources"],
-        ...["./imageFacts", "node:net"],
+        ...["./imageFacts", "./addressPairs", "node:net"],
         ...["../document/servers", "../document/volumes", "../document/unknowns"],
       ]),
     ],
@@ -176,7 +179,10 @@ const importRules = [
   },
   { place: ["provider/planning/**"], forbidden: [ssh, zod, ejs, layerRule("planning"), pure("\\w+")] },
   { place: ["provider/backup/plan.ts"], forbidden: [ssh, zod, ejs, layerRule("backup"), pure("support")] },
-  { place: ["provider/addOns/plan.ts"], forbidden: [ssh, zod, ejs, layerRule("addOns"), pure("status")] },
+  {
+    place: ["provider/addOns/{plan,systemPlan,status}.ts"],
+    forbidden: [ssh, zod, ejs, layerRule("addOns"), pure("status|systemPlan")],
+  },
   { place: ["provider/security/authorities.ts"], forbidden: [ssh, zod, ejs, layerRule("security"), pure("\\w+")] },
   {
     place: pureFiles

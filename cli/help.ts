@@ -116,7 +116,8 @@ JSON output (later versions may add keys, but will not change these):
       "version": string|null,
       "lag": {"words", ...}|null,
       "disk": {"used", "size"}|null,  in bytes
-      "tuning": {"version", "memory", "cores", "settings", "kernel"}|null
+      "tuning": {"version", "memory", "cores", "settings", "kernel"}|null,
+      "updates": {"security": number, "needsReboot": boolean}|null
     }],
     "plan": [string],         the steps that the next run would perform
     "warnings": [string],
@@ -172,3 +173,17 @@ Exit codes:
   0  nothing has failed or is overdue
   1  a backup, a log or a verification has failed or is overdue
   2  the command failed`;
+
+export const moveInHelp = `
+Commands:
+  start   copy all databases, replicate, and compare checksums. Reads the source
+          as JSON from standard input: {"host", "port", "user", "password",
+          "caCertificate"}. The member continues if you press Ctrl-C.
+  status  show the phase, and how far the cluster is behind the source
+  finish  apply the last writes of a source that is read-only, and stop
+  cancel  stop replicating. The copied data stay.
+
+Exit codes:
+  0  the move is ready to finish, has finished, or was cancelled
+  1  the move has failed, or is not ready yet
+  2  the command failed or was refused`;

@@ -1,11 +1,23 @@
 import { readFileSync } from "node:fs";
 import type { Readable, Writable } from "node:stream";
-import { Command, CommanderError, InvalidArgumentError } from "commander";
+import { text } from "node:stream/consumers";
+import { Argument, Command, CommanderError, InvalidArgumentError } from "commander";
 import { errorMessage } from "../provider/errors";
 import { backUpCluster, clustersWithBackups, describeBackup, formatBackups, listClusterBackups } from "./backups";
 import { runStatement, streamStatements } from "./client";
-import { backupHelp, backupsHelp, clientHelp, logsHelp, setAsideHelp, sshHelp, statusHelp, unlockHelp } from "./help";
+import {
+  backupHelp,
+  backupsHelp,
+  clientHelp,
+  logsHelp,
+  moveInHelp,
+  setAsideHelp,
+  sshHelp,
+  statusHelp,
+  unlockHelp,
+} from "./help";
 import { printDatabaseLogs, type PrintLogsOptions } from "./logs";
+import { describeMove, moveCommands, parseMoveSource, runMoveCommand, type MoveCommand } from "./moveIn";
 import { addPreviewComment } from "./previewComment";
 import { setDataAside } from "./setAside";
 import { runSshSession } from "./ssh";
@@ -45,7 +57,7 @@ export async function runCli(args: string[], terminal: Terminal): Promise<number
   const log = (line: string) => void error.write(`${line}\n`);
   const program = new Command(name)
     .description(
-      "Inspect the database clusters of a Pulumi stack. Addresses and keys are read from the stack, so no setup is needed. Only `backup`, `unlock --force`, `set-aside` and what you run with `client` or `ssh` change anything.",
+      "Inspect the database clusters of a Pulumi stack. Addresses and keys are read from the stack, so no setup is needed. Only `backup`, `move-in`, `unlock --force`, `set-aside` and what you run with `client` or `ssh` change anything.",
     )
     .version(packageVersion())
     .configureOutput({ writeOut: (help) => out.write(help), writeErr: (help) => error.write(help) })
@@ -66,6 +78,7 @@ export async function runCli(args: string[], terminal: Terminal): Promise<number
     addSsh,
     addBackup,
     addBackups,
+    addMoveIn,
     addUnlock,
     addSetAside,
     addPreviewComment,
@@ -180,6 +193,21 @@ function addBackups(context: CommandContext): void {
     });
 }
 
+function addMoveIn(context: CommandContext): void {
+  const { command, print, log, input } = context;
+  command("move-in", "copy a running MariaDB or MySQL server into a Galera cluster")
+    .addArgument(new Argument("<command>").choices(moveCommands))
+    .argument("<cluster>", "name of the cluster, such as orders")
+    .addHelpText("after", moveInHelp)
+    .action(async (verb: MoveCommand, cluster: string, where: StackLocation) => {
+      const source = verb === "start" ? parseMoveSource(input.isTTY ? "" : await text(input)) : undefined;
+      const [state] = await readClusters(where, cluster);
+      const move = await runMoveCommand(state!, verb, log, source);
+      print(describeMove(move));
+      context.code = ["ready", "finished", "cancelled"].includes(move.phase) ? 0 : 1;
+    });
+}
+
 function addUnlock(context: CommandContext): void {
   const { command, print, log } = context;
   command("unlock", "show which run holds a cluster's lock, or release it with --force")
@@ -207,7 +235,7 @@ function addSetAside({ command, print, log }: CommandContext): void {
 const packageVersion = (): string =>
   (JSON.parse(readFileSync(require.resolve(`${name}/package.json`), "utf8")) as { version: string }).version;
 
-function parseCount(text: string): number {
-  if (!/^\d+$/.test(text)) throw new InvalidArgumentError("It must be a whole number.");
-  return Number(text);
+function parseCount(value: string): number {
+  if (!/^\d+$/.test(value)) throw new InvalidArgumentError("It must be a whole number.");
+  return Number(value);
 }

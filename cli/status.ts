@@ -1,3 +1,5 @@
+import { findAddOnProblems } from "../provider/addOns/memberAddOns";
+import { readPendingUpdates, type PendingUpdates } from "../provider/addOns/updates";
 import { reportBackups, type BackupReport } from "../provider/backup/report";
 import { buildDesiredState } from "../provider/core/desired";
 import { planCluster } from "../provider/core/plan";
@@ -56,6 +58,8 @@ export interface MemberStatus {
   version: string | null;
   /** The settings that the member derived from its size, or null if it is not tuned. */
   tuning: TuningReport | null;
+  /** The pending updates of the member's system, or null if they are unknown. */
+  updates: PendingUpdates | null;
 }
 
 export interface HealthProblem {
@@ -195,22 +199,40 @@ async function inspectMember(
   const identity = { name, address, leaving: !memberNamesOf(state).includes(name) };
   try {
     const guest = await cluster.guest(name);
-    const [report, disk = null, tuning = null] = await Promise.all([
+    const [report, disk = null, tuning = null, updates = null, addOnProblems] = await Promise.all([
       datastore.cli.report(cluster, member),
       readVolumeUsage(guest),
       readTuningReport(guest),
+      readPendingUpdates(guest).catch(() => undefined),
+      findAddOnProblems(datastore.addOns, cluster, member),
     ]);
     const { role, state: reportedState, lag, version = null } = report;
     const measures = lag ? { words: lag.words, ...lag.measures } : null;
     return {
-      status: { ...identity, role, state: reportedState, lag: measures, disk, version, tuning },
-      wrong: memberProblems(context, member, report, disk),
+      status: { ...identity, role, state: reportedState, lag: measures, disk, version, tuning, updates },
+      wrong: [
+        ...memberProblems(context, member, report, disk),
+        ...addOnProblems.map(({ what, shownBy }) => ({
+          member: name,
+          what,
+          next: sshCommandLine(context, name, shownBy),
+        })),
+      ],
     };
   } catch (error) {
     const why = error instanceof TimedOut ? error.saw : errorMessage(error);
     const next = sh`openstack server show ${server}`;
     return {
-      status: { ...identity, role: "unreachable", state: why, lag: null, disk: null, version: null, tuning: null },
+      status: {
+        ...identity,
+        role: "unreachable",
+        state: why,
+        lag: null,
+        disk: null,
+        version: null,
+        tuning: null,
+        updates: null,
+      },
       wrong: [{ member: name, what: `cannot inspect ${name}: ${errorMessage(error)}`, next }],
     };
   }

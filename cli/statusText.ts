@@ -13,6 +13,17 @@ function summarizeBackups({ backups, windows }: NonNullable<ClusterStatus["backu
   return [`last backup: ${newest.time}`, window && `restorable until ${window.until}`].filter(Boolean).join("; ");
 }
 
+/** Describes the members' pending updates. They are no problem, so they do not change the exit code. */
+function describeUpdates(members: MemberStatus[]): string[] {
+  const outdated = members.flatMap(({ name, updates }) => (updates?.security ? [`${name} (${updates.security})`] : []));
+  const waiting = members.flatMap(({ name, updates }) => (updates?.needsReboot ? [name] : []));
+  return [
+    outdated.length > 0 &&
+      `security updates are pending on ${outdated.join(", ")}. Change systemUpgradeTrigger, or upgradeTrigger for the database's own`,
+    waiting.length > 0 && `a reboot is needed on ${waiting.join(", ")}. Change systemUpgradeTrigger`,
+  ].filter((line) => line !== false);
+}
+
 /** Formats a cluster's status for the terminal: a table of members, then each problem with its suggested command. */
 export function formatClusterStatus(
   { name, datastore, well, underWay, members, warnings, backups, wrong }: ClusterStatus,
@@ -41,7 +52,8 @@ export function formatClusterStatus(
   ];
   if (backups?.location) lines.push(summarizeBackups(backups));
   if (underWay !== null) lines.push(paint("yellow", `a run is changing this cluster: ${underWay}`));
-  for (const warning of warnings) lines.push(`${paint("yellow", "!")} ${stripControlCharacters(warning)}`);
+  for (const warning of [...warnings, ...describeUpdates(members)])
+    lines.push(`${paint("yellow", "!")} ${stripControlCharacters(warning)}`);
   for (const { what, next } of wrong) {
     lines.push(`${paint("red", "✗")} ${stripControlCharacters(what)}`);
     if (next !== null) lines.push(`  ${paint("bold", next)}`);

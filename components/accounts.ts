@@ -3,7 +3,7 @@ import type { Cluster } from "../provider";
 import { skipIfInputUndefined } from "./outputs";
 
 /** What a user may do in a database. docs/users.md lists the privileges of each datastore. */
-export const Access = {
+export const AccessLevel = {
   /** Read all data. */
   Read: "read",
   /** Also add, change and delete data. */
@@ -11,7 +11,7 @@ export const Access = {
   /** Also create, change and drop tables and indexes. */
   Owner: "owner",
 } as const;
-export type Access = (typeof Access)[keyof typeof Access];
+export type AccessLevel = (typeof AccessLevel)[keyof typeof AccessLevel];
 
 /** A declared database: a keyspace in Cassandra, a schema in Vertica, and the keys that begin with `NAME:` in Redis. */
 export interface DatabaseArgs {
@@ -30,7 +30,7 @@ export interface UserArgs {
    *
    * @default `{}`
    */
-  access?: Record<string, Access>;
+  access?: Record<string, AccessLevel>;
   /**
    * The password: 8 to 200 characters.
    *
@@ -53,7 +53,7 @@ export interface UserArgs {
 }
 
 /** The login of a declared user. */
-export interface User {
+export interface UserLogin {
   /** The given or generated password. */
   password: string;
 }
@@ -106,15 +106,15 @@ export function usersOutputOf<Description>(
   users: Users | undefined,
   endpoints: pulumi.Output<string[]>,
   describe: (endpoints: string[], login: Login) => Description,
-): pulumi.Output<Record<string, User & Description>> {
-  if (users === undefined) return pulumi.output({}) as pulumi.Output<Record<string, never>>;
+): pulumi.Output<Record<string, UserLogin & Description>> {
+  if (users === undefined) return pulumi.secret<object>({}) as pulumi.Output<Record<string, UserLogin & Description>>;
   const build = ([hosts, passwords]: [string[], Record<string, string> | undefined]) =>
     mapUsers(users, ({ access = {} }, user) => {
       const [password, database = ""] = [passwords![user]!, Object.keys(access).sort()[0]];
       return { password, ...describe(hosts, { user, password, database }) };
     });
   return pulumi.secret(pulumi.all([endpoints, currentPasswords]).apply(skipIfInputUndefined(build))) as pulumi.Output<
-    Record<string, User & Description>
+    Record<string, UserLogin & Description>
   >;
 }
 

@@ -1,6 +1,8 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { DatabaseArgs, UserArgs } from "./accounts";
 import type { BackupArgs, RestoreArgs } from "./backup";
+import type { MetricsArgs } from "./metrics";
+import type { ModuleArgs } from "./modules";
 
 /** Placement of the members' servers on hypervisor hosts. The values are Nova's server group policies. */
 export const Locality = {
@@ -476,6 +478,26 @@ export interface BasicClusterArgs {
    * @default `[]`
    */
   dropDatabases?: string[];
+  /**
+   * Prometheus exporters on every member. See the output `scrapeConfig`.
+   *
+   * @default No exporters.
+   */
+  metrics?: MetricsArgs;
+  /**
+   * Further packages, files and scripts for the members, by name. They are applied in alphabetical order, on one member
+   * at a time.
+   *
+   * @default `{}`
+   */
+  modules?: Record<string, ModuleArgs>;
+  /**
+   * Any string. Changing it upgrades all packages except the database's, and reboots, on one member at a time. While it
+   * is set, a new server is upgraded before it gets the database.
+   *
+   * @default Not set.
+   */
+  systemUpgradeTrigger?: pulumi.Input<string>;
 }
 
 /** Arguments common to the cluster types whose database is installed from an apt repository. */

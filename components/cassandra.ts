@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { User } from "./accounts";
+import type { UserLogin } from "./accounts";
 import { withInheritedAliases } from "./aliases";
 import { withDynamicProvider } from "./dynamicProvider";
 import { Unsafe, type ClusterArgs } from "./arguments";
@@ -54,6 +54,13 @@ export interface CassandraClusterArgs extends ClusterArgs {
    */
   gcGraceExemptions?: string[];
   /**
+   * Whether the members repair each keyspace by themselves, twice within its `gc_grace_seconds`. Without regular
+   * repairs, deleted rows can return. Leave it off only if another tool runs them.
+   *
+   * @default `false`
+   */
+  repairs?: boolean;
+  /**
    * Settings as in `cassandra.yaml`: `{ compaction_throughput: "64MiB/s" }`. Settings that the package manages are
    * refused. The preview shows which changes need a rolling restart.
    *
@@ -96,7 +103,9 @@ export class CassandraCluster extends pulumi.ComponentResource {
   /** Current password of the superuser `admin`, whether given or generated. Secret. */
   declare readonly password: pulumi.Output<string>;
   /** The login of each declared user, by name. Secret. */
-  declare readonly users: pulumi.Output<Record<string, User>>;
+  declare readonly users: pulumi.Output<Record<string, UserLogin>>;
+  /** A Prometheus configuration that scrapes all members. Not set without `metrics`. Secret. */
+  declare readonly scrapeConfig: pulumi.Output<string | undefined>;
   /** PEM bundle of the trusted CA certificates, with which clients verify the members. The signing CA comes first. */
   declare readonly caCertificate: pulumi.Output<string>;
   /** The generated private SSH key of the members, in OpenSSH form. Not set if `access.privateKey` is given. Secret. */
@@ -167,6 +176,7 @@ export class CassandraCluster extends pulumi.ComponentResource {
           configuration,
         },
         rootPassword: securedArgs.password,
+        repairs: args.repairs || undefined,
       },
       deferredChecks,
     });
@@ -196,6 +206,7 @@ const validation: ClusterValidation<CassandraClusterArgs> = {
     "numTokens",
     "heap",
     "gcGraceExemptions",
+    "repairs",
     "configuration",
     "password",
     "packages",

@@ -6,7 +6,7 @@ import type { ClusterArgs } from "./arguments";
 import { lookUpFlavorsAndImage } from "./boot";
 import { lookUpSecurityGroups } from "./firewall";
 import { createCachedLookup, ignoreFailure, resolveInputIfKnown, uniqueMatch, type CachedLookup } from "./lookup";
-import { lookUpNetworks } from "./network";
+import { lookUpNetworks, resolveNetworkId } from "./network";
 import type { ClusterSpec } from "./spec";
 
 const { compute, networking, blockstorage, identity } = openstack;
@@ -63,7 +63,7 @@ export async function lookUpCloudResources(
     lookUpFlavorsAndImage(args, change.before.then(storedFlavors), lookup),
     lookUpForChange(args, change, lookup),
   ]);
-  return { ...boot, ...rest };
+  return { ...boot, ...rest, ...(args.endpoint && { endpointNetwork: await resolveNetworkId(args.network, lookup) }) };
 }
 
 /** Looks up the networks, zones and quotas, unless no server or volume changes. */

@@ -6,6 +6,7 @@ import { markBackupAsSecret } from "./backup";
 import { buildClusterInputs } from "./document";
 import { checkInstallation } from "./installation";
 import { createMembers } from "./members";
+import { scrapeConfigOutputOf } from "./metrics";
 import { skipIfInputUndefined, caBundleOf } from "./outputs";
 import { createGuardsAndJournal } from "./safeguards";
 import type { ClusterDeclaration, ClusterSpec, CommonArgs } from "./spec";
@@ -36,15 +37,14 @@ export function createCluster(declaration: ClusterDeclaration) {
   const { access, generatedKey } = withShortStackTraces(() => resolveAccess(declaration, previous));
   const spec: ClusterSpec = { ...declaration, args: { ...args, access } };
   const document = buildClusterInputs(spec);
-  const { members, resources, placed, servers, flavors, rules, serverGroupIds, securityGroupId } = withShortStackTraces(
-    () => createMembers(spec, document, previous),
-  );
+  const { members, resources, placed, servers, flavors, rules, endpointAddress, serverGroupIds, securityGroupId } =
+    withShortStackTraces(() => createMembers(spec, document, previous));
   const journal = withShortStackTraces(() =>
-    createGuardsAndJournal(spec, { ...document, members, servers }, resources, previous),
+    createGuardsAndJournal(spec, { ...document, members, servers, endpointAddress }, resources, previous),
   );
   const cluster = new Cluster(
     name,
-    { ...document, members, places: placed, flavors, servers, journal },
+    { ...document, members, places: placed, flavors, servers, endpointAddress, journal },
     // Delete the security group rules after the cluster, so that a destroy refused by deletion protection leaves the
     // members' network intact.
     { parent: component, dependsOn: rules },
@@ -52,16 +52,19 @@ export function createCluster(declaration: ClusterDeclaration) {
   const outputs = {
     ...memberOutputsOf(declaration, members, placed),
     ...clusterOutputsOf(cluster),
+    scrapeConfig: scrapeConfigOutputOf(declaration, members, cluster),
     sshPrivateKey: pulumi.output(generatedKey),
     securityGroupId,
   };
+  const endpoint = pulumi.output(endpointAddress).apply((address) => address && `${address}:${declaration.port}`);
+  const hosts = endpointAddress ? endpoint.apply((value) => [value!]) : outputs.endpoints;
   const urlOf = <Urls>(compose: (endpoints: string[], password: string) => Urls): pulumi.Output<Urls> =>
     pulumi
-      .all([outputs.endpoints, pulumi.secret(cluster.rootPassword)])
+      .all([hosts, pulumi.secret(cluster.rootPassword)])
       .apply(skipIfInputUndefined(([endpoints, password]) => compose(endpoints, password)));
   const usersOf = <Description>(describe: (endpoints: string[], login: Login) => Description) =>
-    usersOutputOf(cluster, args.users, outputs.endpoints, describe);
-  return { cluster, outputs, password: pulumi.secret(cluster.rootPassword), urlOf, usersOf, serverGroupIds };
+    usersOutputOf(cluster, args.users, hosts, describe);
+  return { cluster, outputs, password: pulumi.secret(cluster.rootPassword), urlOf, usersOf, endpoint, serverGroupIds };
 }
 
 type CreatedMembers = ReturnType<typeof createMembers>;

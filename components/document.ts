@@ -30,6 +30,10 @@ export function buildClusterInputs({ name, resource, component, args, typeSpecif
     databases: args.databases,
     ...userInputsOf(args.users),
     dropDatabases: args.dropDatabases,
+    endpoint: args.endpoint && { ...args.endpoint },
+    metrics: args.metrics && (true as const),
+    modules: args.modules,
+    systemUpgradeTrigger: args.systemUpgradeTrigger,
     ...own,
     options: { ...own.options, packages, restartTrigger, upgradeTrigger, tuning },
   };

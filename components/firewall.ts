@@ -11,6 +11,7 @@ import {
   resolveKnownStrings,
   type CachedLookup,
 } from "./lookup";
+import { exporterPortsOf } from "./metrics";
 import type { ClusterSpec } from "./spec";
 
 type RuleArgs = Partial<openstack.networking.SecGroupRuleArgs>;
@@ -26,7 +27,7 @@ export interface Firewall {
  * reach each other on all ports, so adding members changes no rule.
  */
 export function createSecurityGroup(
-  { name, port, args, component }: ClusterSpec,
+  { name, port, args, component, typeSpecific }: ClusterSpec,
   options: pulumi.CustomResourceOptions,
 ): Firewall {
   const group = new openstack.networking.SecGroup(name, { name, description: `Members of ${name}` }, options);
@@ -57,6 +58,10 @@ export function createSecurityGroup(
     openPort("ssh", 22, args.access.allowedCidrs ?? ["0.0.0.0/0"], fromCidr),
     openPort("clients", port, args.allowedCidrs ?? [], fromCidr),
     openPort("clients-group", port, args.allowedSecurityGroups ?? [], fromGroup),
+    ...exporterPortsOf(typeSpecific.datastore).flatMap((each) => [
+      openPort(`metrics-${each}`, each, args.metrics?.allowedCidrs ?? [], fromCidr),
+      openPort(`metrics-${each}-group`, each, args.metrics?.allowedSecurityGroups ?? [], fromGroup),
+    ]),
   ]);
   return { group, rules: rules.then((lists) => lists.flat()) };
 }
@@ -83,10 +88,12 @@ async function labelSources(sources: pulumi.Input<string>[]): Promise<Map<string
 
 /** Looks up the entries of `allowedSecurityGroups`. */
 export const lookUpSecurityGroups = async (
-  { allowedSecurityGroups = [] }: ClusterArgs,
+  { allowedSecurityGroups = [], metrics }: ClusterArgs,
   lookup: CachedLookup,
 ): Promise<CloudFacts["securityGroups"]> =>
-  lookUpEach(await resolveKnownStrings(allowedSecurityGroups), (name) => lookUpGroup(name, lookup));
+  lookUpEach(await resolveKnownStrings([...allowedSecurityGroups, ...(metrics?.allowedSecurityGroups ?? [])]), (name) =>
+    lookUpGroup(name, lookup),
+  );
 
 /** Looks up a security group by name. Returns undefined for an id, which needs no lookup. */
 const lookUpGroup = async (name: string, lookup: CachedLookup) =>

@@ -4,6 +4,7 @@ import { withInheritedAliases } from "./aliases";
 import { withDynamicProvider } from "./dynamicProvider";
 import { Unsafe, type ClusterArgs } from "./arguments";
 import { createCluster, markCommonArgsAsSecret } from "./cluster";
+import type { EndpointArgs } from "./endpoint";
 import { permanentClusterNameOf } from "./name";
 import { defaultMemberCount, numberedMemberValidation, placeNumberedMembers } from "./numbered";
 import { validateClusterArguments, type ClusterValidation } from "./validation";
@@ -39,7 +40,7 @@ export interface RecoveryArgs {
 
 /**
  * Connection strings for common clients. You can append a database name to each. Clients also need `caCertificate` to
- * verify the server. Every string prefers the first member, so that all clients write to the same member.
+ * verify the server. Every string has the one endpoint or prefers the first member, so that all clients write to the same member.
  */
 export interface ConnectionStrings {
   /** URL for the npm package `mysql2`, and for most other clients that accept a MySQL URL. */
@@ -133,6 +134,13 @@ export interface GaleraClusterArgs extends ClusterArgs {
    * @default `[]`
    */
   formerPasswords?: pulumi.Input<pulumi.Input<string>[]>;
+  /**
+   * One address for all clients, which moves to another member when its member stops or fails. The connection strings
+   * then use it. The network must permit Neutron's allowed address pairs.
+   *
+   * @default No endpoint.
+   */
+  endpoint?: EndpointArgs;
 }
 
 /**
@@ -157,6 +165,8 @@ export class GaleraCluster extends pulumi.ComponentResource {
   declare readonly addresses: pulumi.Output<string[]>;
   /** `address:port` of each member, for clients. */
   declare readonly endpoints: pulumi.Output<string[]>;
+  /** `address:port` of the one endpoint. Not set without the argument `endpoint`. */
+  declare readonly endpoint: pulumi.Output<string | undefined>;
   /**
    * A URL with all endpoints and the password of `root`. Few clients accept several hosts in a URL, so prefer
    * `connectionStrings`. Secret.
@@ -168,6 +178,8 @@ export class GaleraCluster extends pulumi.ComponentResource {
   declare readonly rootPassword: pulumi.Output<string>;
   /** The login of each declared user, by name. Secret. */
   declare readonly users: pulumi.Output<Record<string, GaleraUser>>;
+  /** A Prometheus configuration that scrapes all members. Not set without `metrics`. Secret. */
+  declare readonly scrapeConfig: pulumi.Output<string | undefined>;
   /** PEM bundle of the trusted CA certificates, with which clients verify the members. The signing CA comes first. */
   declare readonly caCertificate: pulumi.Output<string>;
   /** The generated private SSH key of the members, in OpenSSH form. Not set if `access.privateKey` is given. Secret. */
@@ -218,14 +230,7 @@ export class GaleraCluster extends pulumi.ComponentResource {
       withDynamicProvider(withInheritedAliases(opts)),
     );
     if (opts?.urn) return;
-    const {
-      vendor = GaleraVendor.MariaDB,
-      version,
-      configuration = {},
-      gcacheSize,
-      rootPassword,
-      recovery,
-    } = securedArgs;
+    const { vendor = GaleraVendor.MariaDB, version, configuration = {}, gcacheSize, recovery } = securedArgs;
     const common = createCluster({
       name: clusterName,
       resource: name,
@@ -236,7 +241,7 @@ export class GaleraCluster extends pulumi.ComponentResource {
       typeSpecific: {
         datastore: "galera",
         options: { vendor, version, configuration, gcacheSize, binaryLog: binaryLogOptionOf(args) },
-        rootPassword,
+        rootPassword: securedArgs.rootPassword,
         recovery: recovery && { from: recovery.from, evidence: recovery.evidence },
       },
       deferredChecks,
@@ -251,6 +256,7 @@ export class GaleraCluster extends pulumi.ComponentResource {
           `mysql://root:${encodeURIComponent(password)}@${endpoints.join(",")}/?ssl-mode=REQUIRED`,
       ),
       connectionStrings: common.urlOf(buildConnectionStrings),
+      endpoint: common.endpoint,
       rootPassword: common.password,
       serverGroupId: common.serverGroupIds[0]!,
     };
@@ -291,6 +297,7 @@ const validation: ClusterValidation<GaleraClusterArgs> = {
     "recovery",
     "rootPassword",
     "formerPasswords",
+    "endpoint",
     "packages",
   ],
   combinationErrors: (args) => [...memberCountErrors(args), ...gcacheSizeErrors(args), ...formerPasswordErrors(args)],

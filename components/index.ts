@@ -10,14 +10,17 @@ export type {
   RootVolumeArgs,
   VolumeArgs,
 } from "./arguments";
-export { Access } from "./accounts";
-export type { DatabaseArgs, User, UserArgs, UserWithUrl } from "./accounts";
+export { AccessLevel } from "./accounts";
+export type { DatabaseArgs, UserLogin, UserArgs, UserWithUrl } from "./accounts";
 export { Verification } from "./backup";
 export type { BackupArgs, BackupStoreArgs, RestoreArgs, RetentionArgs, S3Args, SwiftArgs } from "./backup";
 export { CassandraCluster } from "./cassandra";
 export type { CassandraClusterArgs } from "./cassandra";
+export type { EndpointArgs } from "./endpoint";
 export { GaleraCluster, GaleraVendor } from "./galera";
 export type { ConnectionStrings, GaleraClusterArgs, GaleraUser, RecoveryArgs } from "./galera";
+export type { MetricsArgs } from "./metrics";
+export type { ModuleArgs, ModuleFileArgs } from "./modules";
 export { MongoDbCluster, MongoDbVendor } from "./mongodb";
 export type {
   MongoDbClusterArgs,

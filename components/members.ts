@@ -2,6 +2,7 @@ import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import type { PreviousStackState } from "../provider";
 import { Locality, type ClusterArgs, type VolumeArgs } from "./arguments";
+import { createEndpointPort } from "./endpoint";
 import { createSecurityGroup } from "./firewall";
 import { publicKeyOf } from "./keys";
 import { createCachedLookup, withoutDependencies } from "./lookup";
@@ -47,10 +48,12 @@ export function createMembers(
     { name: keyPairName, publicKey },
     { ...options, ignoreChanges: ["publicKey", "name"], deleteBeforeReplace: true },
   );
+  const endpointAddress = createEndpointPort(spec, securityGroup, options);
+  const shared = { args, parent, requirements, facts, options, securityGroup, keyPair, endpointAddress };
 
   const created = places.map((place) => {
     const serverGroup = serverGroups[Object.keys(grouped).indexOf(place.group)]!;
-    return createMember(place, { args, parent, requirements, facts, options, securityGroup, keyPair, serverGroup });
+    return createMember(place, { ...shared, serverGroup });
   });
   return {
     members: created.map(({ place: _, resources: __, ...member }) => member),
@@ -59,6 +62,7 @@ export function createMembers(
     servers,
     flavors: facts.then((found) => found.flavors),
     rules,
+    endpointAddress,
     serverGroupIds: serverGroups.map(({ id }) => id),
     securityGroupId: securityGroup.id,
   };
@@ -107,6 +111,7 @@ interface MemberContext extends ServerContext {
   /** Resource options that make a resource wait for the cluster's requirement checks. */
   options: pulumi.CustomResourceOptions;
   securityGroup: openstack.networking.SecGroup;
+  endpointAddress: pulumi.Output<string> | undefined;
 }
 
 /** Registers the ports, the volume and the server of one member. */
@@ -169,7 +174,7 @@ const attachVolume = (
   );
 
 /** Registers a member's ports: one on the cluster's network, and one on each additional network. */
-function createPorts(name: string, { args, parent, options, securityGroup }: MemberContext) {
+function createPorts(name: string, { args, parent, options, securityGroup, endpointAddress }: MemberContext) {
   const lookup = createCachedLookup(parent);
   const createPort = (network: pulumi.Input<string>, portName: string, subnetId?: Promise<string>) =>
     new openstack.networking.Port(
@@ -179,6 +184,7 @@ function createPorts(name: string, { args, parent, options, securityGroup }: Mem
         networkId: resolveNetworkId(network, lookup),
         fixedIps: subnetId && [{ subnetId }],
         securityGroupIds: [securityGroup.id],
+        allowedAddressPairs: endpointAddress && portName === name ? [{ ipAddress: endpointAddress }] : undefined,
         adminStateUp: true,
         tags: args.tags,
       },

@@ -171,6 +171,8 @@ export class RedisCluster extends pulumi.ComponentResource {
   declare readonly password: pulumi.Output<string>;
   /** The login of each declared user, by name. Secret. */
   declare readonly users: pulumi.Output<Record<string, UserWithUrl>>;
+  /** A Prometheus configuration that scrapes all members. Not set without `metrics`. Secret. */
+  declare readonly scrapeConfig: pulumi.Output<string | undefined>;
   /** PEM bundle of the trusted CA certificates, with which clients verify the members. The signing CA comes first. */
   declare readonly caCertificate: pulumi.Output<string>;
   /** Members of each shard, by shard number. */

@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import { z } from "zod";
-import { Access } from "./accounts";
+import { AccessLevel } from "./accounts";
 import { Locality, State, Tuning, Unsafe } from "./arguments";
 
 const must = (description: string) => ({ error: `must be ${description}` });
@@ -151,18 +151,33 @@ const commonSchemas = {
   databases: byName(strictObject(checkedByProvider("replication"))).optional(),
   users: byName(
     strictObject({
-      access: byName(oneOf(Access)).optional(),
+      access: byName(oneOf(AccessLevel)).optional(),
       ...checkedByProvider("password", "formerPasswords"),
       adopt: flag.optional(),
     }),
   ).optional(),
   dropDatabases: stringList("the name of a database").optional(),
+  metrics: strictObject({
+    allowedCidrs: cidrs.optional(),
+    allowedSecurityGroups: inputList("the name or id of a security group").optional(),
+  }).optional(),
+  modules: byName(
+    strictObject({
+      packages: stringList("the name of a package").optional(),
+      files: byName(strictObject(checkedByProvider("content", "mode", "owner"))).optional(),
+      ...checkedByProvider("script", "removeScript"),
+      members: stringList("a member's name").optional(),
+    }),
+  ).optional(),
+  systemUpgradeTrigger: orUnresolved(nonEmptyString("a string, such as today's date")).optional(),
 };
 
 /** Schemas of the type-specific arguments that are validated here rather than by the provider. */
 const typeSpecificSchemas: Partial<Record<string, z.ZodType>> = {
   flavors: strictObject({ config: commonSchemas.flavor.optional(), router: commonSchemas.flavor.optional() }),
   volumes: strictObject({ config: strictObject({ size: volume.size.optional(), type: volume.type }).optional() }),
+  endpoint: strictObject({ ...checkedByProvider("address", "floatingIp"), names: inputList("a DNS name").optional() }),
+  repairs: flag,
   recovery: strictObject({
     from: nonEmptyString("a member's name"),
     evidence: z
@@ -221,7 +236,7 @@ export function validateEachArgument(
   );
   const rules: [string[], z.ZodType][] = [
     ...Object.entries(commonSchemas)
-      .filter(([argument]) => !["access", "backup", "restoreFrom", "users"].includes(argument))
+      .filter(([argument]) => !["access", "backup", "restoreFrom", "users", "modules"].includes(argument))
       .map(([argument, rule]) => [[argument], rule] as [string[], z.ZodType]),
     // The private key is validated when it is decrypted.
     ...Object.entries(access.shape)

@@ -1,6 +1,7 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { RequirementsArgs } from "../provider";
 import type { AccessArgs, BastionArgs, ClusterArgs, VolumeArgs } from "./arguments";
+import type { EndpointArgs } from "./endpoint";
 
 /** The placement of a member: its zone, server group and volume. */
 export interface MemberPlacement {
@@ -21,7 +22,10 @@ export interface MemberPlacement {
 }
 
 /** The arguments common to all cluster types. */
-export type CommonArgs = ClusterArgs & { formerPasswords?: pulumi.Input<pulumi.Input<string>[]> };
+export type CommonArgs = ClusterArgs & {
+  formerPasswords?: pulumi.Input<pulumi.Input<string>[]>;
+  endpoint?: EndpointArgs;
+};
 
 /** The `access` argument with its defaults applied. Its private keys are decrypted or generated. */
 export interface ResolvedAccess extends Pick<AccessArgs, "hostKeys" | "allowedCidrs"> {
@@ -46,7 +50,7 @@ export interface ClusterDeclaration {
   /** TCP port that clients use. */
   port: number;
   /** The inputs of the `Cluster` resource that are specific to the cluster type. */
-  typeSpecific: Pick<ClusterResourceInputs, "datastore" | "options" | "rootPassword" | "recovery">;
+  typeSpecific: Pick<ClusterResourceInputs, "datastore" | "options" | "rootPassword" | "recovery" | "repairs">;
   /** Outputs that validate the unresolved arguments once their values are known. */
   deferredChecks: pulumi.Input<unknown>;
 }

@@ -66,6 +66,9 @@ function memberReferenceErrors(members: string[], naming: MemberNaming, args: Ar
     ...replaceErrors(replace),
     ...unknownMemberErrors("memberOverrides", Object.keys(args.memberOverrides ?? {}), members),
     ...unknownMemberErrors("replace", replace, members),
+    ...Object.entries(args.modules ?? {}).flatMap(([name, module]) =>
+      unknownMemberErrors(`modules.${name}.members`, module.members ?? [], members),
+    ),
     ...unknownMemberErrors("access.hostKeys", Object.keys(hostKeys), members),
   ];
 }

@@ -56,6 +56,8 @@ export interface CloudFacts {
   securityGroups?: Record<string, LookupResult<{ id: string }> | undefined>;
   /** The networks by name or ID, each with the IP versions of its subnets. */
   networks: Record<string, LookupResult<{ subnets: number[] }> | undefined>;
+  /** The ID of the members' network. Set only if the cluster has an endpoint. */
+  endpointNetwork?: string;
   zones?: string[];
   /** The names of all volume types, including those that only other projects may use. */
   volumeTypes?: string[];
@@ -182,6 +184,12 @@ export interface ClusterArgs {
   users?: pulumi.Inputs;
   userPasswords?: pulumi.Input<pulumi.Inputs>;
   dropDatabases?: string[];
+  endpoint?: pulumi.Inputs;
+  endpointAddress?: pulumi.Input<string>;
+  metrics?: true;
+  repairs?: true;
+  modules?: pulumi.Inputs;
+  systemUpgradeTrigger?: pulumi.Input<string>;
   /** The outputs of the cluster's `Journal` resource. The cluster stores only the parts that it needs. */
   journal?: pulumi.Inputs;
 }
@@ -264,6 +272,9 @@ export class Cluster extends pulumi.dynamic.Resource {
   declare readonly rootPassword: pulumi.Output<string>;
   /** The given or generated password of each declared user. */
   declare readonly currentPasswords: pulumi.Output<Record<string, string> | undefined>;
+  declare readonly metricsKeys: pulumi.Output<
+    Record<"authority" | "scraper", { certificate: string; key: string }> | undefined
+  >;
   declare readonly authority: pulumi.Output<{
     certificate: string;
     key: string;
@@ -284,6 +295,7 @@ export class Cluster extends pulumi.dynamic.Resource {
         warnings: undefined,
         seen: undefined,
         currentPasswords: undefined,
+        metricsKeys: undefined,
       },
       pulumi.mergeOptions(opts, {
         additionalSecretOutputs: [
@@ -296,6 +308,7 @@ export class Cluster extends pulumi.dynamic.Resource {
           "restoreFrom",
           "userPasswords",
           "currentPasswords",
+          "metricsKeys",
         ],
       }),
       "datastores",

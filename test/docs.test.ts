@@ -44,6 +44,7 @@ describe("the documentation", () => {
     "examples/go/README.md",
     "examples/mongodb/README.md",
     "examples/percona/README.md",
+    "examples/production/README.md",
     "examples/python/README.md",
     "examples/redis/README.md",
     "examples/vertica/README.md",

@@ -96,11 +96,7 @@ describe("import rules", function () {
   describe("one place for each library", () => {
     for (const [module, home, message] of [
       ["node-ssh", "provider/guest/ssh.ts", "only provider/guest/ssh.ts and commands.ts talk SSH"],
-      [
-        "zod",
-        "provider/document/inputs.ts",
-        "schemas live in inputs.ts, backup.ts, options.ts and components/rules.ts",
-      ],
+      ["zod", "provider/document/inputs.ts", "schemas live in provider/document, options.ts and components/rules.ts"],
       ["ejs", "provider/member/template.ts", "files are rendered by provider/member/template.ts"],
     ] as const) {
       for (const file of [

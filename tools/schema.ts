@@ -18,6 +18,8 @@ export function analyzeComponents(): AnalyzeResult {
 
 /** Returns the package's schema without a version, which the plugin takes from `package.json`. */
 export function buildSchema({ components: classes, typeDefinitions, dependencies }: AnalyzeResult): object {
+  const clash = Object.keys(typeDefinitions).find((name) => `${name}Args` in typeDefinitions);
+  if (clash) throw new Error(`${clash} and ${clash}Args would have the same name in the schema. Rename ${clash}`);
   const interfaces = parseInterfaces();
   const refineAll = (owner: string, properties: Record<string, PropertyDefinition>) => {
     const defaults = documentedDefaults(owner, interfaces);

@@ -1,10 +1,18 @@
 import { isDeepStrictEqual } from "node:util";
-import { entryOf, type AddOnInputs } from "../document/addOns";
+import { desiredAddOnsOf, entryOf, modulesOfMember, type AddOnInputs } from "../document/addOns";
 import { isUnknown } from "../document/unknowns";
 import type { MemberStatus } from "../member/status";
 import { memberNamesOf, type Member } from "../planning/spec";
 import { accountEditorsOf, type AccountSupport } from "./accounts/support";
-import { normalizeAccountChanges, withAddOnWork, type AccountChanges, type AddOnStatus } from "./status";
+import {
+  memberAddOnNames,
+  normalizeAccountChanges,
+  withAddOnWork,
+  type AccountChanges,
+  type AddOnStatus,
+  type AddOnWork,
+  type MemberAddOnName,
+} from "./status";
 import type { AddOnSupport } from "./support";
 
 type Arguments = AddOnInputs & { members: Member[] };
@@ -23,8 +31,28 @@ export function withPendingAddOns(
   status: MemberStatus & AddOnStatus,
 ): MemberStatus {
   const { addOns: stored = {} } = status;
-  return withAddOnWork(status, { accounts: pendingAccountChanges(support.accounts, change, member, stored.accounts) });
+  const [had, wanted] = [desiredAddOnsOf(change.olds), desiredAddOnsOf(change.news)];
+  const workFor = (name: MemberAddOnName | "system"): AddOnWork[MemberAddOnName] => {
+    const isPresent = had[name].includes(member);
+    if (!wanted[name].includes(member)) return isPresent || stored[name] ? "unwanted" : undefined;
+    const [before, after] = [change.olds, change.news].map((args) => settingsOf(args, member)[name]);
+    return !isPresent || stored[name] || !isDeepStrictEqual(before, after) ? "outdated" : undefined;
+  };
+  return withAddOnWork(status, {
+    ...Object.fromEntries(memberAddOnNames.map((name) => [name, workFor(name)])),
+    system: workFor("system") === "outdated" ? "outdated" : undefined,
+    accounts: pendingAccountChanges(support.accounts, change, member, stored.accounts),
+  });
 }
+
+/** Returns the arguments on which each feature's installation on a member depends. */
+const settingsOf = (args: Arguments & { authorities?: string[] }, member: string) => ({
+  system: args.systemUpgradeTrigger,
+  modules: modulesOfMember(args, member).map(([name, { members: _, ...module }]) => [name, module]),
+  endpoint: [args.endpoint, args.endpointAddress, memberNamesOf(args)],
+  repairs: [args.authorities, memberNamesOf(args)],
+  metrics: memberNamesOf(args),
+});
 
 const accountArgumentsOf = ({ databases = {}, users = {}, dropDatabases = [] }: AddOnInputs) => ({
   databases: Object.keys(databases),

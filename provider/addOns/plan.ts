@@ -1,9 +1,19 @@
 import type { MemberStatus } from "../member/status";
+import { takesMemberOutOfService } from "../planning/rollout";
 import type { DesiredClusterState } from "../planning/spec";
-import type { Step } from "../planning/step";
-import { withAddOnWork, type AccountChanges, type AddOnStatus } from "./status";
+import { parallelSteps, sequentialSteps, type Step } from "../planning/step";
+import { memberAddOnNames, withAddOnWork, type AccountChanges, type AddOnStatus, type MemberAddOnName } from "./status";
+import { planWithSystemUpgrade } from "./systemPlan";
 
 export type AccountAction = "create-databases" | "set-users" | "drop-users" | "drop-database" | "verify-accounts";
+
+/** The steps that install and that remove each feature. */
+export const memberAddOnActions = {
+  modules: { apply: "apply-modules", remove: "remove-modules" },
+  endpoint: { apply: "configure-endpoint", remove: "remove-endpoint" },
+  repairs: { apply: "schedule-repairs", remove: "unschedule-repairs" },
+  metrics: { apply: "configure-metrics", remove: "remove-metrics" },
+} satisfies Record<MemberAddOnName, object>;
 
 /** The facts about a cluster that the planner of the optional features needs. */
 export interface AddOnPlanInput {
@@ -21,15 +31,67 @@ const backupScheduleActions = ["open-store", "schedule-backups", "unschedule-bac
 /** Adds the steps of the optional features after a datastore's own, so that they never delay its repair. */
 export function planWithAddOns(input: AddOnPlanInput, planDatabase: Planner): Step[] {
   const { desired, observed } = input;
-  const statuses = Object.entries(observed).map(([name, status]) => [name, withAddOnWork(status, {})]);
-  const steps = planDatabase(desired, Object.fromEntries(statuses) as Record<string, MemberStatus>);
-  if (desired.state === "stopped") return steps;
+  const statuses = Object.fromEntries(
+    Object.entries(observed).map(([name, status]) => [name, withAddOnWork(status, {})]),
+  );
+  if (desired.state === "stopped") return planDatabase(desired, statuses);
+  const steps = planWithSystemUpgrade(desired, observed, (wanted) => planDatabase(wanted, statuses));
   const schedule = steps.filter((step) => backupScheduleActions.includes(step.do));
-  const own = steps.filter((step) => !schedule.includes(step));
-  const added = planAccounts(input);
+  const { own, equipped, bare } = equipNewMembersEarly(
+    desired,
+    steps.filter((step) => !schedule.includes(step)),
+  );
+  const needs = (work: string) => (name: MemberAddOnName) =>
+    desired.members.filter((member) => observed[member]?.addOns?.[name] === work && !equipped.includes(member));
+  const isOutdated = (name: MemberAddOnName) => [...bare, ...needs("outdated")(name)];
+  const added = [
+    ...memberAddOnNames.flatMap((name) => stepsFor(name, "remove", needs("unwanted")(name))),
+    ...planAccounts(input),
+    ...applySteps(desired, isOutdated),
+  ];
   // A step without members means that the run plans again, and that the cluster is not ready until then.
   const isComplete = own.every(({ on }) => on.length > 0);
-  return [...own, ...added.map((step) => (isComplete ? step : { ...step, on: [] })), ...schedule];
+  const placeholders = added
+    .filter((step, index) => step.note ?? step.do !== added[index - 1]?.do)
+    .map((step) => ({ ...step, on: [] }));
+  const last = isComplete ? added : placeholders;
+  return [...own, ...last, ...schedule];
+}
+
+/** A module's script may disturb its member, so modules change on one member at a time. */
+const stepsFor = (name: MemberAddOnName, verb: "apply" | "remove", on: string[]): Step[] =>
+  (name === "modules" ? sequentialSteps : parallelSteps)(memberAddOnActions[name][verb], on);
+
+const applySteps = ({ addOns }: DesiredClusterState, membersFor: (name: MemberAddOnName) => string[]): Step[] =>
+  memberAddOnNames.flatMap((name) =>
+    stepsFor(name, "apply", addOns?.[name].filter((member) => membersFor(name).includes(member)) ?? []),
+  );
+
+/** The steps after which a member's database has not started yet. */
+const setupActions = ["wait", "fetch", "upgrade-system", "install", "mount", "configure", "clean"];
+
+/**
+ * Gives the features to a new or rebuilt member before the next member goes down. Otherwise a rolling rebuild would end
+ * with no member that has the endpoint. `bare` lists the members that still lack them after the last step.
+ */
+function equipNewMembersEarly(desired: DesiredClusterState, steps: Step[]) {
+  const [own, equipped]: [Step[], string[]] = [[], []];
+  const [bare, started] = [new Set<string>(), new Set<string>()];
+  for (const step of steps) {
+    const ready = [...bare].filter((name) => started.has(name) && !step.on.includes(name));
+    if (takesMemberOutOfService(step) || step.do === "leave") {
+      own.push(...applySteps(desired, () => ready));
+      equipped.push(...ready);
+      for (const name of ready) bare.delete(name);
+    }
+    own.push(step);
+    for (const name of step.on) {
+      if (step.do === "install") bare.add(name);
+      if (setupActions.includes(step.do)) started.delete(name);
+      else started.add(name);
+    }
+  }
+  return { own, equipped, bare };
 }
 
 /** The prefix keeps a database's name from being mistaken for an argument that all steps know, such as `idle`. */

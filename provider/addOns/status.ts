@@ -8,8 +8,14 @@ export interface AccountChanges {
   keepDatabases?: string[];
 }
 
+/** The features that are installed on members, in the order of their steps. */
+export const memberAddOnNames = ["modules", "endpoint", "repairs", "metrics"] as const;
+export type MemberAddOnName = (typeof memberAddOnNames)[number];
+
 /** The work that the optional features need on a member. A field is absent if its feature needs none. */
-export interface AddOnWork {
+export interface AddOnWork extends Partial<Record<MemberAddOnName, "outdated" | "unwanted">> {
+  /** Set if the member has not had the upgrade that `systemUpgradeTrigger` asks for. */
+  system?: "outdated";
   accounts?: AccountChanges;
 }
 

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { writeFiles } from "../guest/files";
 import type { Guest } from "../guest/guest";
 import { installPackages } from "../guest/packages";
-import { sh } from "../guest/shell";
 import type { BackupSupport } from "./support";
 
 /** The folder of the backup agent's Python modules on a member. */
@@ -27,23 +27,15 @@ export const programFiles = (support: Pick<BackupSupport<unknown>, "programFolde
       .map(([name, text]) => [`${programFolder}/${name}`, text]),
   );
 
-const writeFilesScript = `import json, os, sys
-for path, text in json.load(sys.stdin).items():
-    os.makedirs(os.path.dirname(path), exist_ok=True)
-    with open(path + ".new", "w", encoding="utf8") as file:
-        file.write(text)
-    os.replace(path + ".new", path)`;
-
-/** Writes files that all users may read. One command writes all of them, because each command costs a round trip. */
-export const writeFiles = (guest: Guest, files: Record<string, string>): Promise<string> =>
-  guest.run(
-    sh`umask 022; python3 -c ${writeFilesScript}
-sync -f ${programFolder}`,
-    JSON.stringify(files),
-  );
+export const agentPackagesOf = ({ packages = [] }: BackupSupport<unknown>): string[] => [
+  "python3",
+  "restic",
+  "rclone",
+  ...packages,
+];
 
 /** Installs the agent and the tools that it runs. It starts nothing. */
 export async function installProgram(guest: Guest, support: BackupSupport<unknown>): Promise<void> {
-  await installPackages(guest, ["python3", "restic", "rclone", ...(support.packages ?? [])]);
+  await installPackages(guest, agentPackagesOf(support));
   await writeFiles(guest, programFiles(support));
 }

@@ -1,3 +1,4 @@
+import { writeFiles } from "../guest/files";
 import type { Guest } from "../guest/guest";
 import { sh } from "../guest/shell";
 import { mountPoint } from "../guest/volume";
@@ -5,7 +6,7 @@ import { allMemberNames, type RunContext } from "../member/runContext";
 import type { Member } from "../planning/spec";
 import type { Step } from "../planning/step";
 import { runJob } from "./jobs";
-import { agentCommand, installProgram, programFolder, writeFiles } from "./program";
+import { agentCommand, installProgram, programFolder } from "./program";
 import {
   agentSettings,
   checksumFile,

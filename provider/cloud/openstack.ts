@@ -15,7 +15,7 @@ const requestTimeoutSeconds = 60;
 /** A token is renewed when it expires within this many milliseconds. */
 const renewMarginMs = 60_000;
 
-export type OpenStackServiceType = "compute" | "image" | "volumev3";
+export type OpenStackServiceType = "compute" | "image" | "volumev3" | "network";
 type Method = "GET" | "POST" | "DELETE";
 
 /** An error response from OpenStack. The message names the request and quotes the cloud's explanation. */
@@ -150,6 +150,7 @@ export class OpenStackClient {
     const endpoints = {
       compute: fromCatalogue("compute"),
       image: fromCatalogue("image")?.replace(/(\/v2)?$/, "/v2"),
+      network: fromCatalogue("network")?.replace(/(\/v2\.0)?$/, "/v2.0"),
       volumev3: fromCatalogue("volumev3") ?? fromCatalogue("block-storage"),
     };
     for (const service of ["compute", "image", "volumev3"] as const)

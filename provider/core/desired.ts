@@ -6,7 +6,7 @@ type Arguments<Options> = Omit<ClusterSpec<Options | undefined>, "owner" | "volu
 
 /** Builds a planner's desired state from a cluster's arguments and the pending changes of its servers. */
 export function buildDesiredState<Options>(
-  { members, options, forget, authorities, recovery, rollout, state, backups }: Arguments<Options>,
+  { members, options, forget, authorities, recovery, rollout, state, backups, addOns }: Arguments<Options>,
   servers: Pick<DesiredClusterState, "pending" | "replace"> = {},
 ): DesiredClusterState<Options> {
   return {
@@ -18,6 +18,7 @@ export function buildDesiredState<Options>(
     recovery,
     state,
     backups,
+    addOns,
     maxUnavailable: rollout?.maxUnavailable,
     canary: rollout?.canary,
     ...servers,

@@ -1,6 +1,7 @@
 import type { z } from "zod";
 import type { AddOnSupport } from "../addOns/support";
 import type { BackupSupport } from "../backup/support";
+import type { MoveSource } from "../document/moveSource";
 import type { Refused } from "../errors";
 import type { Guest } from "../guest/guest";
 import type { MachineRequirements } from "../guest/machine";
@@ -98,6 +99,27 @@ interface Commands<Options> {
   command(cluster: RunContext<Options>, guest: Guest, args: string[]): Promise<string>;
   /** Returns the command that pipes standard input, such as a dump, into the database. Omit it if unsupported. */
   stdinCommand?(cluster: RunContext<Options>, guest: Guest): Promise<StdinCommand>;
+  /** Omit it if the datastore cannot replicate from another server. */
+  moveIn?: MoveIn<Options>;
+}
+
+/** The state of a move from another server into a cluster. */
+export interface MoveState {
+  phase: "copying" | "comparing" | "ready" | "failed" | "finished" | "cancelled";
+  detail: string;
+  lagSeconds?: number | null;
+}
+
+/** The datastore's part of the command `move-in`. One member does the work. */
+export interface MoveIn<Options> {
+  isUnderWay(guest: Guest): Promise<boolean>;
+  status(guest: Guest): Promise<MoveState>;
+  run(
+    cluster: RunContext<Options>,
+    guest: Guest,
+    command: "start" | "finish" | "cancel",
+    source?: MoveSource,
+  ): Promise<MoveState>;
 }
 
 /** One member's row in the output of the `status` command. */

@@ -1,17 +1,59 @@
 import { accountHandlers, setUsersBeforeStart } from "../addOns/accounts/handlers";
 import { accountEditorsOf } from "../addOns/accounts/support";
+import { startInstallingAddOnPackages } from "../addOns/earlyPackages";
+import { memberAddOnsOf } from "../addOns/memberAddOns";
 import { observeAddOns } from "../addOns/observe";
-import { planWithAddOns } from "../addOns/plan";
-import { withAddOnWork, type AddOnStatus } from "../addOns/status";
+import { memberAddOnActions, planWithAddOns } from "../addOns/plan";
+import { memberAddOnNames, withAddOnWork, type AddOnStatus } from "../addOns/status";
+import { withSystemUpgrade } from "../addOns/system";
 import type { MemberStatus } from "../member/status";
 import { approvalAlwaysRequired, approvalNeverRequired, type ApprovalRules } from "../planning/approval";
+import { waitUntil } from "../waiting";
 import type { AnyDatastore } from "./datastore";
 
 type Handlers = AnyDatastore["actions"]["handlers"];
+type Handler = Handlers[string];
 
-function handlersOf({ addOns: support, actions }: AnyDatastore): Handlers {
+/** Wraps a handler so that it ends only once its member serves clients again, if it did before. */
+const withHealthGate =
+  ({ observe, model }: AnyDatastore, handler: Handler): Handler =>
+  async (cluster, member, step) => {
+    const isServing = async () => model.isServing(await observe({ ...cluster, passive: true }, member));
+    const wasServing = await isServing();
+    await handler(cluster, member, step);
+    if (!wasServing) return;
+    const { log } = await cluster.guest(member.name);
+    await waitUntil(
+      `${member.name} to serve clients again`,
+      { seconds: 600, log },
+      async () => (await isServing()) || "it does not",
+    );
+  };
+
+function memberAddOnHandlers(database: AnyDatastore): Handlers {
+  const addOns = memberAddOnsOf(database.addOns);
+  const entries = memberAddOnNames.flatMap((name) =>
+    (["apply", "remove"] as const).map((verb): [string, Handler] => {
+      const handler: Handler = (cluster, member, step) => addOns[name]![verb](cluster, member, step);
+      return [memberAddOnActions[name][verb], name === "modules" ? withHealthGate(database, handler) : handler];
+    }),
+  );
+  return Object.fromEntries(entries);
+}
+
+function handlersOf(database: AnyDatastore): Handlers {
+  const { addOns: support, actions } = database;
+  const resize = withSystemUpgrade(actions.handlers.resize!);
   return {
     ...accountHandlers(support.accounts),
+    ...memberAddOnHandlers(database),
+    resize,
+    "upgrade-system": resize,
+    async install(cluster, member, step) {
+      await actions.handlers.install!(cluster, member, step);
+      // In a running cluster, a later step could upgrade or reboot the member meanwhile.
+      if (cluster.isNew) await startInstallingAddOnPackages(database, cluster, member);
+    },
     async configure(cluster, member, step) {
       await actions.handlers.configure!(cluster, member, step);
       await setUsersBeforeStart(support.accounts, cluster, member);
@@ -22,7 +64,9 @@ function handlersOf({ addOns: support, actions }: AnyDatastore): Handlers {
 const approvalOf = (added: Handlers, own: ApprovalRules): ApprovalRules => ({
   ...Object.fromEntries(Object.keys(added).map((action) => [action, approvalNeverRequired])),
   "drop-database": { ...approvalAlwaysRequired, affects: "object" },
+  "upgrade-system": { ...own.resize!, coveredBy: ["resize"] },
   ...own,
+  restart: { ...own.restart!, coveredBy: [...(own.restart!.coveredBy ?? []), "upgrade-system"] },
 });
 
 /** Returns a datastore that also observes, plans and performs the optional features, such as declared users. */

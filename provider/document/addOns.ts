@@ -7,6 +7,24 @@ const flag = z.boolean(must("true or false"));
 const password = matching(/^\P{Cc}{8,200}$/u, "8 to 200 characters without control characters");
 const factor = must("a whole number, at least 1");
 
+const address = z.ipv4(must("an IPv4 address"));
+const listOf = (entry: z.ZodType<string>) => z.array(entry, must("a list"));
+
+const moduleSchema = object({
+  packages: listOf(matching(/^[a-z0-9][a-z0-9+.-]*[a-z0-9+]$/, "the name of a Debian package")).optional(),
+  files: byName(
+    object({
+      content: z.string(must("a string")),
+      mode: matching(/^0?[0-7]{3}$/, 'a string of octal digits, such as "0644"').optional(),
+      owner: matching(/^[a-z_][\w-]*(:[a-z_][\w-]*)?$/i, 'a user, or "USER:GROUP"').optional(),
+    }),
+  ).optional(),
+  script: z.string(must("a string")).optional(),
+  removeScript: z.string(must("a string")).optional(),
+  members: listOf(z.string(must("a member's name"))).optional(),
+});
+export type Module = z.infer<typeof moduleSchema>;
+
 /** The arguments of the optional features. Each is absent unless the user has set it. */
 export const addOnArgumentShape = {
   databases: byName(object({ replication: z.number(factor).int(factor).min(1, factor).optional() })).optional(),
@@ -24,15 +42,35 @@ export const addOnArgumentShape = {
     }),
   ).optional(),
   dropDatabases: z.array(z.string(must("the name of a database")), must("a list of names")).optional(),
+  endpoint: object({
+    address: address.optional(),
+    names: listOf(
+      matching(
+        /^(?=.{1,253}$)[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/,
+        "a DNS name in lower case",
+      ),
+    ).optional(),
+    floatingIp: address.optional(),
+  }).optional(),
+  /** The address of the endpoint's port. */
+  endpointAddress: z.string().optional(),
+  metrics: z.literal(true).optional(),
+  repairs: z.literal(true).optional(),
+  modules: byName(moduleSchema).optional(),
+  systemUpgradeTrigger: z.string(must("a string")).optional(),
 };
 export type AddOnArguments = z.infer<z.ZodObject<typeof addOnArgumentShape>>;
 export type AddOnArgumentName = keyof AddOnArguments;
 export const addOnArgumentNames = Object.keys(addOnArgumentShape) as AddOnArgumentName[];
 
+const certificateAndKey = z.strictObject({ certificate: z.string(), key: z.string() });
+
 /** The inputs that `check` generates for the optional features. */
 export const generatedAddOnShape = {
   /** The given or generated password of each user. */
   currentPasswords: z.record(z.string(), z.string()).optional(),
+  /** The CA of the exporters, and the certificate with which Prometheus logs in. No database trusts them. */
+  metricsKeys: z.strictObject({ authority: certificateAndKey, scraper: certificateAndKey }).optional(),
 };
 
 export const addOnHistoryShape = {
@@ -69,3 +107,26 @@ export const passwordsOfUser = ({ currentPasswords, userPasswords }: AddOnInputs
   entryOf(currentPasswords, name)!,
   ...(entryOf(userPasswords, name)?.formerPasswords ?? []),
 ];
+
+/** Returns the modules that apply to a member, sorted by name. */
+export const modulesOfMember = ({ modules = {} }: AddOnArguments, member: string): [name: string, module: Module][] =>
+  Object.entries(modules)
+    .filter(([, { members }]) => members?.includes(member) ?? true)
+    .sort(([a], [b]) => (a < b ? -1 : 1));
+
+/** Returns the members that are to have each of the features that are installed on members. */
+export function desiredAddOnsOf(source: AddOnArguments & { members: { name: string }[] }) {
+  const names = source.members.map(({ name }) => name);
+  const allIf = (argument: unknown) => (argument === undefined ? [] : names);
+  return {
+    system: allIf(source.systemUpgradeTrigger),
+    modules: names.filter((name) => modulesOfMember(source, name).length > 0),
+    endpoint: allIf(source.endpoint),
+    repairs: allIf(source.repairs),
+    metrics: allIf(source.metrics),
+  };
+}
+
+/** Returns the names and addresses, besides its own, that each member's certificate must have. */
+export const endpointNamesOf = ({ endpoint, endpointAddress }: AddOnArguments = {}): string[] =>
+  [endpointAddress, endpoint?.floatingIp, ...(endpoint?.names ?? [])].filter((name) => name !== undefined);

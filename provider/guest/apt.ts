@@ -40,9 +40,14 @@ fetch() { for try in 1 2 3; do timeout "$@"; ended=$?; [ $ended = 124 ] || retur
  * `$name` instead of `${name}`. systemd would expand `${name}` before the shell sees it.
  */
 export async function runAptScript(guest: Guest, script: string, seconds: number): Promise<void> {
+  await startAptScript(guest, script);
+  await waitForApt(guest, seconds);
+}
+
+/** Starts a script as `runAptScript` does, and returns at once. */
+export async function startAptScript(guest: Guest, script: string): Promise<void> {
   await guest.run(sh`systemctl reset-failed ${installUnit} 2>/dev/null || true
 systemd-run --quiet --no-block --unit=${installUnit} --description="Installation of packages" --service-type=oneshot --setenv=DEBIAN_FRONTEND=noninteractive /bin/bash -c ${scriptPreamble + script}`);
-  await waitForApt(guest, seconds);
 }
 
 /** Waits until no package installation script is running. */

@@ -9,6 +9,9 @@ import { sh } from "./shell";
 /** Timeout for a server to present a new certificate after a TLS reload. */
 const reloadTimeoutSeconds = 60;
 
+/** A member, with the further names and addresses under which clients reach it. */
+type CertifiedMember = Member & { aliases?: string[] };
+
 /** The directory and ownership of a member's certificate files. */
 interface CertificateLocation {
   folder: string;
@@ -50,7 +53,7 @@ export const readCaBundle = (guest: Guest, { folder }: Pick<CertificateLocation,
  */
 export async function writeCertificates(
   guest: Guest,
-  member: Member,
+  member: CertifiedMember,
   { wanted, step }: { wanted: CertificateAuthority; step: string | undefined },
   { folder, owner, shared }: CertificateLocation,
 ): Promise<{ authority: CertificateAuthority; isNewCertificate: boolean }> {
@@ -58,23 +61,31 @@ export async function writeCertificates(
   const authority = authoritiesForRotationStage(step, wanted, currentBundle);
   if (currentBundle !== trustBundleOf(authority)) await guest.write(reloadPendingFile(folder), "");
   await guest.write(`${folder}/ca.pem`, trustBundleOf(authority), { owner: shared });
-  const currentCertificate = await guest.probe(
-    sh`[ -s ${folder}/server.key ] && cat ${folder}/server.pem 2>/dev/null || true`,
-  );
-  const needsNewCertificate = !(await isValidLeafCertificate(
-    currentCertificate,
+  const signer = authority.key === "" ? wanted : authority;
+  return {
     authority,
-    member.name,
-    member.address,
-  ));
-  if (needsNewCertificate) {
-    const leaf = await newLeafCertificate(authority.key === "" ? wanted : authority, member.name, member.address);
-    // Remove the old certificate first, so that an interrupted run never leaves it next to the new key.
-    await guest.run(sh`rm -f ${folder}/server.pem`);
-    await guest.write(`${folder}/server.key`, leaf.key, { mode: "600", owner });
-    await guest.write(`${folder}/server.pem`, leaf.certificate, { owner: shared });
-  }
-  return { authority, isNewCertificate: needsNewCertificate };
+    isNewCertificate: await renewCertificate(guest, member, { authority, signer }, { folder, owner, shared }),
+  };
+}
+
+/**
+ * Issues a new server certificate, unless the present one is from `authority` and has the member's names. Returns
+ * whether it did.
+ */
+export async function renewCertificate(
+  guest: Guest,
+  { name, address, aliases = [] }: CertifiedMember,
+  { authority, signer = authority }: { authority: CertificateAuthority; signer?: CertificateAuthority },
+  { folder, owner, shared }: CertificateLocation,
+): Promise<boolean> {
+  const current = await guest.probe(sh`[ -s ${folder}/server.key ] && cat ${folder}/server.pem 2>/dev/null || true`);
+  if (await isValidLeafCertificate(current, authority, name, address, ...aliases)) return false;
+  const leaf = await newLeafCertificate(signer, name, address, aliases);
+  // Remove the old certificate first, so that an interrupted run never leaves it next to the new key.
+  await guest.run(sh`rm -f ${folder}/server.pem`);
+  await guest.write(`${folder}/server.key`, leaf.key, { mode: "600", owner });
+  await guest.write(`${folder}/server.pem`, leaf.certificate, { owner: shared });
+  return true;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { aptGetCommand, waitForApt, buildAptFailureError, isAptRunning, runAptScript } from "./apt";
+import { aptGetCommand, waitForApt, buildAptFailureError, isAptRunning, runAptScript, startAptScript } from "./apt";
 import type { Guest } from "./guest";
 import { sh } from "./shell";
 
@@ -146,6 +146,12 @@ export async function installPackages(guest: Guest, packages: string[], seconds 
   await runAptScript(guest, installScript(packages), seconds);
   const missing = await findMissingPackages(guest, names);
   if (missing.length > 0) throw await buildAptFailureError(guest, "install", missing);
+}
+
+/** Begins to install packages. A later `installPackages` waits for that, and repeats it if it has failed. */
+export async function startInstallingPackages(guest: Guest, packages: string[]): Promise<void> {
+  const missing = await findMissingPackages(guest, packages);
+  if (missing.length > 0 && !(await isAptRunning(guest))) await startAptScript(guest, installScript(missing));
 }
 
 /** Returns the script that installs packages. It upgrades nothing, because an upgrade would restart the datastore. */

@@ -32,6 +32,8 @@ export interface RunContext<Options = unknown> {
    * Whether the members are only being inspected for a report. If so, the inspection must not wait or start anything.
    */
   passive?: boolean;
+  /** Set in the run that creates the cluster. */
+  isNew?: boolean;
   rollout?: RolloutProgress;
   guest(name: string): Promise<Guest>;
   /** Asks the cloud which servers still need a resize or a rebuild. */
@@ -40,6 +42,8 @@ export interface RunContext<Options = unknown> {
   desiredFlavor?(member: Member): Promise<{ ram: number; vcpus: number }>;
   /** Resizes a member's server to its desired flavor. The server reboots, so call `guest` again afterwards. */
   resize?(member: Member): Promise<void>;
+  /** Reboots a member's server. Call `guest` again afterwards. */
+  reboot?(member: Member): Promise<void>;
   /** Rebuilds a member's server from its desired image and keeps its data volume. Call `guest` again afterwards. */
   rebuild?(member: Member): Promise<void>;
 }

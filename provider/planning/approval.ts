@@ -61,11 +61,9 @@ export function unapprovedSteps(plan: Step[], approved: ApprovedPlan, rules: App
     rules[action]?.affects === "argument" && argument !== undefined ? [argument] : on;
   const approvedSteps = [...approved.steps, ...(approved.implied ?? [])];
   return plan.flatMap((step) => {
-    const { required, coveredBy = [] } = rules[step.do]!;
-    // An idle server's database is already down, so resizing or rebuilding it disrupts nothing.
-    if (required === "never" || step.argument === "idle") return [];
-    if (required === "unlessResuming" && approved.resuming) return [];
-    if (rules[step.do]!.affects === "object")
+    const { required, coveredBy = [], affects } = rules[step.do]!;
+    if (!needsListing(step, required, approved)) return [];
+    if (affects === "object")
       return approvedSteps.some((each) => each.do === step.do && each.argument === step.argument) ? [] : [step];
     const listed = approvedSteps.filter((each) => each.do === step.do || coveredBy.includes(each.do));
     const isForAnyMember = approved.resuming || step.on.length === 0 || listed.some(({ on }) => on.length === 0);
@@ -74,3 +72,7 @@ export function unapprovedSteps(plan: Step[], approved: ApprovedPlan, rules: App
     return listed.length === 0 || missing.length > 0 ? [{ do: step.do, on: missing }] : [];
   });
 }
+
+/** An idle server's database is already down, so resizing or rebuilding it disrupts nothing. */
+const needsListing = ({ argument }: Step, required: ApprovalRule["required"], { resuming }: ApprovedPlan): boolean =>
+  required !== "never" && argument !== "idle" && !(required === "unlessResuming" && resuming);

@@ -7,7 +7,9 @@ import { noServerChanges, type PendingServerChanges } from "./spec";
  * does not count, because that member is already out of service.
  */
 export const takesMemberOutOfService = ({ do: action, argument }: Pick<Step, "do" | "argument">): boolean =>
-  ["restart", "resize", "rebuild", "shutdown"].includes(action) && argument !== "idle" && argument !== "silent";
+  ["restart", "resize", "rebuild", "shutdown", "upgrade-system"].includes(action) &&
+  argument !== "idle" &&
+  argument !== "silent";
 
 /** The status fields that a rollout reads. All datastores have them. */
 interface RolloutStatus {
@@ -15,6 +17,7 @@ interface RolloutStatus {
   configured?: boolean;
   current?: boolean;
   hasHadData?: boolean;
+  addOns?: { system?: string; modules?: string };
 }
 
 /**
@@ -66,9 +69,14 @@ export function membersWaitingForCanaryOnResume(
 
 const hasPendingChange = (
   name: string,
-  { configured, current }: RolloutStatus,
+  { configured, current, addOns }: RolloutStatus,
   { resize, rebuild }: PendingServerChanges,
-): boolean => configured === false || current === false || name in resize || name in rebuild;
+): boolean =>
+  configured === false ||
+  current === false ||
+  name in resize ||
+  name in rebuild ||
+  (addOns?.system ?? addOns?.modules) !== undefined;
 
 /**
  * Returns the statuses, with the members in `deferred` made to look up to date, so that the planner changes only the
@@ -89,6 +97,7 @@ export const hideChangesWaitingForCanary = <Status>(
           configured: true,
           ...(version !== undefined && { installed: true }),
           ...(rest.current === undefined ? {} : { current: true }),
+          ...(rest.addOns && { addOns: { ...rest.addOns, system: undefined, modules: undefined } }),
         } as Status,
       ];
     }),

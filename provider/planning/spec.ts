@@ -50,6 +50,9 @@ export interface DesiredBackups {
   restore?: { request?: string; note?: string };
 }
 
+/** The members that are to have each optional feature. */
+export type DesiredAddOns = Record<"system" | "modules" | "endpoint" | "repairs" | "metrics", string[]>;
+
 /** The specification of a cluster. Planners use only the member names, because addresses are unknown in a preview. */
 export interface ClusterSpec<Options> {
   owner: ClusterIdentity;
@@ -62,6 +65,7 @@ export interface ClusterSpec<Options> {
   rollout?: RolloutOptions;
   state?: RunState;
   backups?: DesiredBackups;
+  addOns?: DesiredAddOns;
   /** The requested size of each member's data volume, in GiB. */
   volumeSizes?: Record<string, number | undefined>;
 }
@@ -94,6 +98,7 @@ export interface DesiredClusterState<Options = unknown> {
   /** The desired run state. Default: running. */
   state?: RunState;
   backups?: DesiredBackups;
+  addOns?: DesiredAddOns;
 }
 
 /** The pending server changes, by member name. `resize` holds the new flavors, and `rebuild` the new images. */

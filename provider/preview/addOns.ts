@@ -1,10 +1,12 @@
 import { randomBytes } from "node:crypto";
 import type { dynamic } from "@pulumi/pulumi";
 import { checkAccountArguments } from "../addOns/accounts/validate";
+import { checkModules } from "../addOns/modules/validate";
 import { datastoreByName } from "../datastores";
 import { addOnArgumentShape, entryOf, type AddOnInputs } from "../document/addOns";
 import type { InputsForPlanning, RawProperties } from "../document/changes";
 import { isUnknown } from "../document/unknowns";
+import { newAuthority, newLeafCertificate } from "../security/certificates";
 import { validateKnownValues } from "./knownValues";
 
 /** Validates the arguments of the optional features, as far as their values are known. */
@@ -12,12 +14,23 @@ export function validateAddOnArguments(news: RawProperties): dynamic.CheckFailur
   const failures = validateKnownValues(addOnArgumentShape, news);
   if (failures.length > 0) return failures;
   const document = news as InputsForPlanning;
-  return checkAccountArguments(datastoreByName(document.datastore).addOns.accounts, document);
+  return [
+    ...checkAccountArguments(datastoreByName(document.datastore).addOns.accounts, document),
+    ...checkModules(document),
+  ];
 }
 
 /** Returns the secrets that the optional features need. Each keeps its value while its feature is in use. */
 export async function generateAddOnInputs(before: AddOnInputs | undefined, news: AddOnInputs): Promise<AddOnInputs> {
-  return { ...(news.users && { currentPasswords: currentPasswordsOf(before, news) }) };
+  return {
+    ...(news.users && { currentPasswords: currentPasswordsOf(before, news) }),
+    ...(news.metrics && { metricsKeys: before?.metricsKeys ?? (await newMetricsKeys()) }),
+  };
+}
+
+async function newMetricsKeys(): Promise<AddOnInputs["metricsKeys"]> {
+  const authority = await newAuthority("metrics");
+  return { authority, scraper: await newLeafCertificate(authority, "prometheus", "127.0.0.1") };
 }
 
 function currentPasswordsOf(before: AddOnInputs | undefined, { users, userPasswords }: AddOnInputs) {

@@ -172,6 +172,7 @@ function predictInputs(
   document: RawProperties,
 ): RawProperties {
   const { unknownValue: unknown } = runtime;
+  const { endpoint } = document as Outputs;
   const newlyReplaced = (request.replace ?? []).filter((name) => !olds.replace?.includes(name));
   const members = request.members.map((name) => {
     // `known` includes members that are being removed, because a failed scale-in may be reverted.
@@ -189,6 +190,7 @@ function predictInputs(
     rootPassword: document.rootPassword ?? olds.rootPassword,
     members,
     servers: request.servers,
+    endpointAddress: endpoint && (endpoint.address ?? olds.endpointAddress ?? unknown),
     unfinished: journal && entriesAfterRevision(olds.revision, allJournalEntries(journal as Journal)),
   });
 }

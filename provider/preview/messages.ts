@@ -11,6 +11,7 @@ export function toUserArgumentName({ datastore }: RawProperties, property: strin
   if (property === "rootPassword") return datastoreByName(datastore as string).options.passwordArgument;
   if (property === "skipFinalBackup") return "backup.final";
   if (property === "userPasswords") return "users' passwords";
+  if (property === "endpointAddress") return "endpoint.address";
   if (property === "options.racks") return "availabilityZones";
   return property === "resource" ? "name" : property.replace(/^options\./, "").replace(/^userPasswords/, "users");
 }

@@ -15,6 +15,7 @@ import {
 import { smallestMemoryRequirement } from "./memory";
 import { checkQuotas } from "./quota";
 import { checkNovaCredentialsForChange, validateNewCluster } from "./refusals";
+import { checkAddressPairsAllowed } from "./addressPairs";
 import { completeImageFacts } from "./imageFacts";
 import { checkCloudResources, findRetiredResources, type CloudResourceRequest } from "./cloudResources";
 
@@ -109,7 +110,7 @@ async function validateRequest(
     changeFailures.push(...(await checkNovaCredentialsForChange(olds.servers, request.servers, staying, document)));
   const failures = isNew ? [...validateNewCluster(document), ...changeFailures] : [...changeFailures];
   if (changeFailures.length > 0) return failures;
-  return [...failures, ...(await checkAgainstCloud(olds, news, request))];
+  return [...failures, ...(await checkAgainstCloud(olds, news, request)), ...(await checkAddressPairsAllowed(news))];
 }
 
 /** Checks that the cloud has the requested resources and enough quota. Prints warnings about retired resources. */

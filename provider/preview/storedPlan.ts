@@ -1,5 +1,5 @@
 import { withPendingAddOns } from "../addOns/pending";
-import type { AddOnInputs } from "../document/addOns";
+import { desiredAddOnsOf, type AddOnInputs } from "../document/addOns";
 import { defaultCaNames, restoreOmittedCaNames } from "../security/authorities";
 import type { BackupHistory } from "../document/backup";
 import { backupHistoryAfter, desiredBackupsOf } from "../document/backupHistory";
@@ -86,7 +86,13 @@ export function planClusterCreation(document: InputsForPlanning): Step[] {
   const { members, authorities, restoreFrom } = document;
   const backups = desiredBackupsOf({ ...document, ...(restoreFrom && { restoring: true }) });
   const datastore = datastoreByName(document.datastore);
-  const desired = buildDesiredState({ members, authorities, options: knownOptions(document), backups });
+  const desired = buildDesiredState({
+    members,
+    authorities,
+    options: knownOptions(document),
+    backups,
+    addOns: desiredAddOnsOf(document),
+  });
   const change = { olds: { members: [] }, news: document };
   const observed = Object.fromEntries(
     desired.members.map((name) => [name, withPendingAddOns(datastore.addOns, change, name, datastore.model.newServer)]),
@@ -247,7 +253,10 @@ function planWithCanary({ olds, news, wanted, replace }: Change, observed: Recor
   const pending = findPendingServerChanges(wanted, storedFlavorsAndImages(news.members, olds), news.servers);
   const { restoring } = backupHistoryAfter(olds, [news]);
   const backups = desiredBackupsOf({ ...news, restoring });
-  const desired = buildDesiredState({ ...news, options: knownOptions(news), backups }, { pending, replace });
+  const desired = buildDesiredState(
+    { ...news, options: knownOptions(news), backups, addOns: desiredAddOnsOf(news) },
+    { pending, replace },
+  );
   // A change that would be refused after its canary is refused before it.
   if (desired.canary) planCluster(datastore, { ...desired, canary: false }, observed);
   const { steps, deferred } = planCluster(datastore, desired, observed);

@@ -7,7 +7,7 @@ import { datastoreByName } from "../datastores";
 import { pickFields } from "../member/model";
 import type { RunContext } from "../member/runContext";
 import { GuestConnections } from "../guest/guests";
-import { addOnArgumentsOf, passwordsOfUser, type AddOnInputs } from "../document/addOns";
+import { addOnArgumentsOf, desiredAddOnsOf, passwordsOfUser, type AddOnInputs } from "../document/addOns";
 import type { BackupHistory } from "../document/backup";
 import { desiredBackupsOf } from "../document/backupHistory";
 import { optionsWithDefaults, type Inputs, type Outputs } from "../document/inputs";
@@ -61,14 +61,7 @@ export function connectToCluster(
       source.forget?.includes(name) ? Math.min(loginTimeoutSeconds, seconds ?? loginTimeoutSeconds) : seconds,
     access: source.access,
     former,
-    secrets: [
-      ...acceptedPasswordsOf(source),
-      ...Object.keys(source.users ?? {}).flatMap((name) => passwordsOfUser(source, name)),
-      source.access.privateKey,
-      ...former,
-      ...[source.access.bastion?.privateKey].filter((key) => key !== undefined),
-      ...listAuthorities(source.authority).map(({ key }) => key),
-    ],
+    secrets: secretsOf(source, former),
     log: (name, line) => log(`[${source.owner.cluster}/${name}] ${line}`),
   });
   if ("known" in source) acceptRebuiltHostKeys(guests, source, createLazyNovaClient(source));
@@ -86,6 +79,7 @@ export function connectToCluster(
       rollout: source.rollout,
       state: source.state,
       backups: desiredBackupsOf(source),
+      addOns: desiredAddOnsOf(source),
       volumeSizes: Object.fromEntries(
         [...source.members, ...leaving].map(({ name }) => [name, requestedVolumeOf(source.servers, name).size]),
       ),
@@ -94,10 +88,20 @@ export function connectToCluster(
     authority: source.authority,
     ...pickFields(source, ["backup", "backupId", "restoreFrom"]),
     ...(source.usedAddOns && {
-      addOns: { ...addOnArgumentsOf(source), ...pickFields(source, ["currentPasswords", "usedAddOns"]) },
+      addOns: { ...addOnArgumentsOf(source), ...pickFields(source, ["currentPasswords", "metricsKeys", "usedAddOns"]) },
     }),
     rollout: {},
     guest: guests.reach,
   };
   return { guests, cluster };
 }
+
+/** Returns the secrets that are redacted from errors and logs. */
+const secretsOf = (source: Inputs, former: string[]): string[] => [
+  ...acceptedPasswordsOf(source),
+  ...Object.keys(source.users ?? {}).flatMap((name) => passwordsOfUser(source, name)),
+  source.access.privateKey,
+  ...former,
+  ...[source.access.bastion?.privateKey].filter((key) => key !== undefined),
+  ...listAuthorities(source.authority).map(({ key }) => key),
+];

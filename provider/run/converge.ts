@@ -5,6 +5,7 @@ import type { Outputs } from "../document/inputs";
 import { requestedImageOf } from "../document/servers";
 import type { Guest } from "../guest/guest";
 import { acquireLeases, type HeldLeases } from "../guest/lease";
+import { requestReboot } from "../guest/reboot";
 import type { ApprovedPlan } from "../planning/approval";
 import { memberNamesOf, type Member } from "../planning/spec";
 import { SshKeyRotation } from "./keyRotation";
@@ -79,7 +80,7 @@ async function applyChanges(
 ): Promise<RawProperties> {
   const { news, datastore, leaving, former, guests, cluster, machines } = run;
   /**
-   * Runs a Nova operation that reboots a member's server, then reconnects over SSH. The server must present its
+   * Runs an operation that reboots a member's server, then reconnects over SSH. The server must present its
    * previous SSH host key, unless `operation` returns the new keys to expect.
    */
   const withReboot = async (member: Member, operation: (log: Guest["log"]) => Promise<string[] | void>) => {
@@ -92,6 +93,7 @@ async function applyChanges(
     pendingServerChanges: () => machines.pending(memberNamesOf(news).filter((name) => !guests.isReached(name))),
     desiredFlavor: (member: Member) => machines.desiredFlavor(member),
     resize: (member: Member) => withReboot(member, (log) => machines.resize(member, log)),
+    reboot: (member: Member) => withReboot(member, async () => requestReboot(await guests.reach(member.name))),
     rebuild: (member: Member) => withReboot(member, (log) => machines.rebuild(member, log)),
   };
   const keyRotation = new SshKeyRotation(news, former, { guests, held: heldLease, machines });

@@ -57,7 +57,7 @@ export function createClusterUpdateRun(raw: RawProperties, stored?: Outputs): Cl
     leaving,
     former,
     guests,
-    cluster,
+    cluster: { ...cluster, isNew: olds === undefined },
     cloud,
     machines,
   };

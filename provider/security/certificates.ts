@@ -1,4 +1,5 @@
 import { createPrivateKey, KeyObject, randomBytes, webcrypto } from "node:crypto";
+import { isIP } from "node:net";
 import type { CertificateAuthority } from "../document/inputs";
 
 /** Loads the X.509 library on first use, so that a preview without changes does not have to wait for it. */
@@ -47,12 +48,16 @@ export async function newAuthority(cluster: string, name = "1"): Promise<Certifi
   return { certificate: certificate.toString("pem"), key: exportKey(keys.privateKey) };
 }
 
-/** The name and address of a member, which its certificate lists as subject alternative names. */
-type MemberIdentity = Record<"name" | "address", string>;
+/** The name, address and further names or addresses of a member, which its certificate lists as subject alternative names. */
+type MemberIdentity = Record<"name" | "address", string> & { aliases?: string[] };
 
 /** Issues a member's certificate for server and client authentication, because members also connect to each other. */
-export const newLeafCertificate = async (authority: CertificateAuthority, name: string, address: string) =>
-  issueLeaf(authority, name, [{ name, address }], await generateKeyPair());
+export const newLeafCertificate = async (
+  authority: CertificateAuthority,
+  name: string,
+  address: string,
+  aliases?: string[],
+) => issueLeaf(authority, name, [{ name, address, aliases }], await generateKeyPair());
 
 /** Issues one RSA certificate that all members share, for a database that cannot use per-member ECDSA certificates. */
 export async function newSharedLeafCertificate(
@@ -93,6 +98,9 @@ async function issueLeaf(
         { type: "dns", value: "localhost" },
         ...members.map(({ address }) => ({ type: "ip" as const, value: address })),
         { type: "ip", value: "127.0.0.1" },
+        ...members
+          .flatMap(({ aliases = [] }) => aliases)
+          .map((value) => ({ type: isIP(value) ? ("ip" as const) : ("dns" as const), value })),
       ]),
       await x509.AuthorityKeyIdentifierExtension.create(issuer),
     ],
@@ -100,12 +108,11 @@ async function issueLeaf(
   return { certificate: certificate.toString("pem"), key: exportKey(keys.privateKey) };
 }
 
-/** Checks that `certificate` was signed by `authority`, names this member, and is valid for at least another year. */
+/** Checks that `certificate` was signed by `authority`, has all `required` names and addresses, and is valid for at least another year. */
 export async function isValidLeafCertificate(
   certificate: string,
   authority: CertificateAuthority,
-  name: string,
-  address: string,
+  ...required: string[]
 ): Promise<boolean> {
   const x509 = await loadX509();
   try {
@@ -113,8 +120,7 @@ export async function isValidLeafCertificate(
     const issuer = new x509.X509Certificate(authority.certificate);
     const names = leaf.getExtension(x509.SubjectAlternativeNameExtension)?.names.items.map(({ value }) => value) ?? [];
     return (
-      names.includes(name) &&
-      names.includes(address) &&
+      required.every((name) => names.includes(name)) &&
       leaf.notAfter.getTime() - Date.now() > renewBefore &&
       (await leaf.verify({ publicKey: issuer.publicKey, signatureOnly: true }))
     );

@@ -22,7 +22,7 @@ describe("the command line", () => {
       "logs",
       "client",
       "unlock",
-      "Only `backup`, `unlock --force`, `set-aside` and what you run with `client` or `ssh` change anything",
+      "Only `backup`, `move-in`, `unlock --force`, `set-aside` and what you run with `client` or `ssh` change anything",
     ])
       ok(out.replace(/\s+/g, " ").includes(words), words);
     for (const [command, ...words] of [

@@ -175,6 +175,7 @@ describe("status", () => {
       disk: { used: 12 * gibibyte, size: 100 * gibibyte },
       version: "10.11.19",
       tuning: null,
+      updates: null,
     };
     deepEqual(JSON.parse(out), {
       clusters: [
@@ -383,6 +384,7 @@ describe("status", () => {
           disk: null,
           version: null,
           tuning: null,
+          updates: null,
         },
       ],
     };

@@ -415,10 +415,13 @@ describe("GaleraCluster", () => {
       "access",
       "authority",
       "backup",
+      "currentPasswords",
       "formerKeys",
       "formerPasswords",
+      "metricsKeys",
       "restoreFrom",
       "rootPassword",
+      "userPasswords",
     ]);
   });
 

@@ -157,6 +157,8 @@ const computed = (type: string, name: string): object =>
           status: "ready",
           plan: { "create 3 members": ["install orders-1"] },
           rootPassword: "gener@ted/pass",
+          currentPasswords: { "w@b": "the password" },
+          metricsKeys: { authority: { certificate: "a" }, scraper: { certificate: "b", key: "c" } },
           authority: { certificate: "the authority", key: "its key" },
           seen: {
             "sessions-1-1": { is: "up", role: "replica" },

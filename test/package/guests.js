@@ -21,8 +21,17 @@ Module._resolveFilename = function (request, ...rest) {
   new Fleet({ ...blank, ...observed });
   console.log = log;
   pretendRedis();
+  pretendFeatures(galera);
   return lifecycle;
 };
+
+/** The steps of backups and of the optional features succeed, and leave nothing to observe. */
+function pretendFeatures(galera) {
+  const wrapped = require("../../provider/datastores").datastoreByName("galera");
+  wrapped.observe = (...args) => galera.observe(...args);
+  for (const action of Object.keys(wrapped.actions.handlers))
+    wrapped.actions.handlers[action] = async (...args) => galera.actions.handlers[action]?.(...args);
+}
 
 function pretendRedis() {
   const { redis } = require("../../provider/datastores/redis");

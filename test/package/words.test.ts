@@ -14,7 +14,11 @@ describe("the output of a grow in the README", function () {
     const lines = stdout.split("\n").map((line) => line.trim());
     deepEqual(
       lines.filter((line) => line.startsWith("[orders]")),
-      grow.trim().split("\n"),
+      // The stored cluster has no users. test/provider/addOns/accounts.test.ts covers their step.
+      grow
+        .trim()
+        .split("\n")
+        .filter((line) => !line.includes("verify-accounts")),
     );
   });
 });

@@ -242,6 +242,21 @@ export class Cluster {
     return (await guest.probe(command, input).finally(close)).trim();
   }
 
+  /** Installs version 1 of the package `sample` on members, and offers version 2 as a security update. */
+  async offerSystemUpdate(names: string[]): Promise<void> {
+    const script = `mkdir -p /srv/updates/dists/local-security/main/binary-all /tmp/sample/DEBIAN; cd /srv/updates
+for version in 1 2; do
+  printf 'Package: sample\\nVersion: %s\\nArchitecture: all\\nMaintainer: Nobody\\nDescription: A sample\\n' $version >/tmp/sample/DEBIAN/control
+  dpkg-deb --build /tmp/sample $version.deb
+done
+dpkg -i 1.deb; index=main/binary-all/Packages
+{ dpkg-deb --field 2.deb; echo "Filename: 2.deb"; echo "Size: $(stat -c %s 2.deb)"; echo "SHA256: $(sha256sum <2.deb | cut -c -64)"; } >dists/local-security/$index
+cd dists/local-security
+printf 'Suite: local-security\\nDate: %s\\nArchitectures: all\\nComponents: main\\nSHA256:\\n %s %s %s\\n' "$(date -Ru)" $(sha256sum <$index | cut -c -64) $(stat -c %s $index) $index >Release
+echo 'deb [trusted=yes arch=all] file:/srv/updates local-security main' >/etc/apt/sources.list.d/sample.list; apt-get -qq update`;
+    await Promise.all(names.map((name) => this.runOn(name, script)));
+  }
+
   /** Starts a client that writes until the suite ends. `missing` returns the ids that the database lacks. */
   async write(database: Database, missing: (ids: number[]) => Promise<number[]>): Promise<void> {
     this.client = { writer: new Writer(database), missing };

@@ -78,6 +78,7 @@ export const tiers: Tier[] = [
     files: [
       "cli/*",
       "percona/rules",
+      "provider/addOns/repairs",
       "provider/backup/agent",
       "provider/datastores/cassandra/retryService",
       "provider/datastores/galera/{position,prepare,upgrade}",

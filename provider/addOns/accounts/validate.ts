@@ -8,7 +8,7 @@ interface Failure {
 }
 
 type Support = AccountSupport<unknown>;
-type Arguments = AddOnArguments & { options: Record<string, unknown>; members?: unknown };
+type Arguments = AddOnArguments & { options: Record<string, unknown>; restoreFrom?: unknown };
 
 const failuresOf = (property: string, reasons: (string | false | undefined)[]): Failure[] =>
   reasons.flatMap((reason) => (reason ? [{ property, reason }] : []));
@@ -27,6 +27,8 @@ export function checkAccountArguments(support: Support, args: Arguments): Failur
     ...dropDatabases.flatMap((name) =>
       failuresOf("dropDatabases", [
         support.databases === "prefixes" && "cannot be set, because this datastore has only prefixes of keys",
+        args.restoreFrom !== undefined &&
+          "cannot be set together with `restoreFrom`, because it would delete restored data. Remove one of the two",
         checkName(name, support.rules.database, support.reserved.databases),
         Object.hasOwn(databases, name) && `cannot list ${name}, which is also in \`databases\`. Remove one of the two`,
       ]),
@@ -61,19 +63,20 @@ function checkPasswords(support: Support, { userPasswords, options }: Arguments,
   if (given === undefined || hasUnknown(given)) return [];
   const { password, formerPasswords = [] } = given;
   const [rule, most] = [support.rules.password, support.maxFormerPasswords(options)];
-  const tooMany =
-    most === 0
-      ? "cannot be set, because this datastore keeps one password for each user. Add a second user instead, and remove the first once clients have switched"
-      : `must list at most ${most}. Remove the passwords that clients no longer use`;
   return [
     ...failuresOf(`users.${name}.password`, [
       password !== undefined && rule && !rule.pattern.test(password) && `must have ${rule.description}`,
     ]),
     ...failuresOf(`users.${name}.formerPasswords`, [
-      formerPasswords.length > most && tooMany,
+      formerPasswords.length > most && describeLimit(most),
       formerPasswords.length > 0 && password === undefined && "cannot be set without a new `password`",
       new Set([password, ...formerPasswords]).size <= formerPasswords.length &&
         "must not repeat a password or include the current one. Remove the duplicate",
     ]),
   ];
 }
+
+const describeLimit = (most: number): string =>
+  most === 0
+    ? "cannot be set, because this datastore keeps one password for each user. Add a second user instead, and remove the first once clients have switched"
+    : `must list at most ${most}. Remove the passwords that clients no longer use`;

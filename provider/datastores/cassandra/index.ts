@@ -2,6 +2,8 @@ import type { Datastore } from "../datastore";
 import { dataPath } from "./configuration";
 import { actionApprovalRules } from "./approval";
 import { accountSupport } from "./addOns/accounts";
+import { repairsAddOn } from "./addOns/repairs";
+import { metricsSupport } from "./addOns/metrics";
 import { backupSupport } from "./backup/support";
 import { statusWithPendingChange } from "./change";
 import { findUnknownSettings } from "./unknownSettings";
@@ -31,6 +33,6 @@ export const cassandra: Datastore<Options, Status, Action> = {
   disruption: { maxUnavailable: maxUnavailableMembers },
   actions: { handlers: handlersByAction, approval: actionApprovalRules },
   backup: backupSupport,
-  addOns: { accounts: accountSupport },
+  addOns: { accounts: accountSupport, metrics: metricsSupport, repairs: repairsAddOn },
   cli: { dataDirectory: dataPath, report: reportMemberStatus, command: runCqlCommand, stdinCommand: cqlStdinCommand },
 };

@@ -2,6 +2,8 @@ import type { Datastore } from "../datastore";
 import { dataPath } from "./settings/configuration";
 import { actionApprovalRules } from "./approval";
 import { accountSupport } from "./addOns/accounts";
+import { endpointAddOn } from "./addOns/endpoint";
+import { metricsSupport } from "./addOns/metrics";
 import { backupSupport } from "./backup/support";
 import { checkRoomForLogs } from "./capacity";
 import { statusWithPendingChange } from "./change";
@@ -12,6 +14,7 @@ import { optionsSchema, type Options } from "./options";
 import { checkImmutableSettingsUnchanged } from "./settings/initialization";
 import { hostRequirements } from "./requirements";
 import { model } from "./model";
+import { moveIn } from "./moveIn/moveIn";
 import { pauseAutomaticRecovery } from "./recovery/pause";
 import { maxUnavailableMembers, plan, type Action } from "./plan";
 import { reportMemberStatus } from "./report/report";
@@ -42,10 +45,11 @@ export const galera: Datastore<Options, Status, Action> = {
     pauseRecovery: pauseAutomaticRecovery,
   },
   backup: backupSupport,
-  addOns: { accounts: accountSupport },
+  addOns: { accounts: accountSupport, metrics: metricsSupport, endpoint: endpointAddOn },
   cli: {
     dataDirectory: dataPath,
     report: reportMemberStatus,
+    moveIn,
     command: (cluster, guest, statementWords) =>
       runSqlFromCli(cluster, toGaleraGuest(guest, vendors[cluster.spec.options.vendor]), statementWords),
     stdinCommand: (cluster, guest) =>

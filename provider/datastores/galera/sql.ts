@@ -23,7 +23,7 @@ export interface WsrepStatus {
 }
 
 /** Returns the command that runs the SQL client as root. It uses UTF-8, so that names work in any host locale. */
-export function rootSqlClientCommand(guest: GaleraGuest): string {
+export function rootSqlClientCommand(guest: Pick<GaleraGuest, "vendor">): string {
   const { client, sessionStart } = guest.vendor;
   return sh`${client} --batch --skip-column-names --default-character-set=utf8mb4 --init-command=${sessionStart}`;
 }

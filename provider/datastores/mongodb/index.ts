@@ -2,6 +2,7 @@ import type { Datastore } from "../datastore";
 import { dataDirectoryPath } from "./configuration";
 import { actionApprovalRules } from "./approval";
 import { accountSupport } from "./addOns/accounts";
+import { metricsSupport } from "./addOns/metrics";
 import { backupSupport } from "./backup/support";
 import { replicaStatusWithPendingChange, statusWithPendingChange } from "./change";
 import { hostRequirements } from "./requirements";
@@ -30,7 +31,7 @@ export const mongodb: Datastore<Options, Status, Action> = {
   disruption: { maxUnavailable: maxUnavailableMembers },
   actions: { handlers: handlersByAction, approval: actionApprovalRules },
   backup: backupSupport,
-  addOns: { accounts: accountSupport },
+  addOns: { accounts: accountSupport, metrics: metricsSupport },
   cli: { dataDirectory: dataDirectoryPath, report: reportMemberStatus, command: evalInMongosh },
 };
 

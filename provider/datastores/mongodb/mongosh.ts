@@ -51,7 +51,7 @@ export const administratorCredentials = (password: string): Login => ({ user: "a
  * - On mongod: MongoDB's internal `__system` user. It needs only the key file, so it works whatever other users exist.
  * - On mongos: the `datastores` user that the provider creates, because routers do not accept `__system`.
  */
-const providerLoginFor = (member: string): Login =>
+export const providerLoginFor = (member: string): Login =>
   memberHasDataVolume(member) ? { user: "__system", source: "local" } : providerCredentials;
 
 /** A request to the mongosh process on a member: the credentials and the commands to run. Sent as one JSON line. */

@@ -2,6 +2,7 @@ import type { Datastore } from "../datastore";
 import { dataPath } from "./settings/configuration";
 import { actionApprovalRules } from "./approval";
 import { accountSupport } from "./addOns/accounts";
+import { metricsSupport } from "./addOns/metrics";
 import { backupSupport } from "./backup/support";
 import { checkDataFitsInMemory } from "./capacity";
 import { statusWithPendingChange } from "./change";
@@ -34,6 +35,6 @@ export const redis: Datastore<Options, Status, Action> = {
   disruption: { maxUnavailable: maxUnavailableMembers, checkReplaceable: checkServersCanBeReplaced },
   actions: { handlers: handlersByAction, approval: actionApprovalRules },
   backup: backupSupport,
-  addOns: { accounts: accountSupport },
+  addOns: { accounts: accountSupport, metrics: metricsSupport },
   cli: { dataDirectory: dataPath, report: reportMemberStatus, command: runCliCommand },
 };

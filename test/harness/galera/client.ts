@@ -3,6 +3,8 @@ import type { Database } from "../writer";
 
 export interface Access {
   endpoints: string[];
+  /** The default is root. */
+  user?: string;
   password: string;
   caCertificate: string;
 }
@@ -43,8 +45,8 @@ export class Client implements Database {
   }
 
   /** Uses this password from the next connection on. */
-  changeOver(password: string): void {
-    this.access.password = password;
+  changeOver(password: string, user = this.access.user): void {
+    Object.assign(this.access, { password, user });
   }
 
   failed(): void {
@@ -59,7 +61,7 @@ export class Client implements Database {
 }
 
 async function connect(
-  { endpoints, password, caCertificate }: Access,
+  { endpoints, user = "root", password, caCertificate }: Access,
   at: number,
   waitOptions: number,
 ): Promise<Connection> {
@@ -67,7 +69,7 @@ async function connect(
   const connection = await createConnection({
     host,
     port: Number(port),
-    user: "root",
+    user,
     password,
     connectTimeout: waitOptions,
     ssl: { ca: caCertificate },

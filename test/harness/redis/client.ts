@@ -3,6 +3,7 @@ import type { Database } from "../writer";
 
 export interface Access {
   endpoints: string[];
+  user?: string;
   password: string;
   caCertificate: string;
   /** Key prefixes, used round-robin. */
@@ -16,7 +17,7 @@ export class Client implements Database {
   private readonly tls: { ca: string };
   private readonly keyOf: (id: number) => string;
 
-  constructor({ endpoints, password, caCertificate, tags = [""] }: Access) {
+  constructor({ endpoints, user, password, caCertificate, tags = [""] }: Access) {
     this.keyOf = (id) => `${tags[id % tags.length]!}written:${id}`;
     this.tls = { ca: caCertificate };
     this.cluster = new Cluster(
@@ -25,7 +26,7 @@ export class Client implements Database {
         return { host, port: Number(port) };
       }),
       {
-        redisOptions: { password, tls: this.tls, connectTimeout: 2000, maxRetriesPerRequest: 1 },
+        redisOptions: { username: user, password, tls: this.tls, connectTimeout: 2000, maxRetriesPerRequest: 1 },
         // Failures are reported to the caller, which counts them. The client does not wait for a cluster that is down.
         enableOfflineQueue: true,
         clusterRetryStrategy: () => 100,

@@ -13,15 +13,20 @@ const vertica = createRequire(__filename)("vertica-nodejs") as { Client: new (se
 
 export interface Access {
   addresses: string[];
+  /** The default is the superuser. */
+  user?: string;
   password: string;
   /** The file with the authorities. Without it there is no TLS. */
   authorities?: string;
 }
 
-/** Logs in to a node as the superuser, and verifies its certificate and address. */
-export async function connectTo(host: string, { password, authorities }: Access): Promise<Connection> {
+/** Logs in to a node, and verifies its certificate and address. */
+export async function connectTo(
+  host: string,
+  { user = "dbadmin", password, authorities }: Access,
+): Promise<Connection> {
   const tls = authorities ? { tls_mode: "verify-full", tls_trusted_certs: authorities } : { tls_mode: "disable" };
-  const connection = new vertica.Client({ host, port: 5433, database: "db", user: "dbadmin", password, ...tls });
+  const connection = new vertica.Client({ host, port: 5433, database: "db", user, password, ...tls });
   connection.on("error", () => undefined);
   await within(15_000, connection.connect()).catch((error: unknown) => {
     close(connection);

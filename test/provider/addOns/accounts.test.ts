@@ -80,6 +80,12 @@ describe("the arguments databases, users and dropDatabases", () => {
     ["a short password", galera(withPassword("short")), /^userPasswords.web.password: must be 8 to 200/],
     ["a repeated password", galera(withPassword("the first", ["the first"])), /must not repeat/],
     ["replication in Galera", galera({ databases: { shop: { replication: 3 } } }), /except in Cassandra/],
+    ["a drop in a restore", galera({ dropDatabases: ["shop"], restoreFrom: {} }), /would delete restored data/],
+    [
+      "an apostrophe in Cassandra",
+      { ...galera({ users: { "o'b": {} } }), datastore: "cassandra" },
+      /without apostrophes/,
+    ],
     ["a drop in Redis", redis({ dropDatabases: ["shop"] }), /only prefixes/],
     [
       "two passwords in MongoDB",

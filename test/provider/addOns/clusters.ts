@@ -23,7 +23,13 @@ export const redis = (more: object = {}) =>
   });
 
 /** Returns the state of a healthy cluster with these inputs. */
-export const stored = (inputs: InputsForPlanning) => ({ known: inputs.members, seen: {}, unreached: [], ...inputs });
+export const stored = (inputs: InputsForPlanning) => ({
+  known: inputs.members,
+  seen: {},
+  unreached: [],
+  rootPassword: "the password",
+  ...inputs,
+});
 
 /** Returns the lines that the preview of a change prints. */
 export const linesOf = (olds: InputsForPlanning, desired: InputsForPlanning) =>

@@ -97,6 +97,7 @@ function memory(start: Record<string, Word>) {
         ),
       ];
     },
+    addOns: {} as never,
     actions: {
       handlers: {
         prepare: act("prepare", "prepared"),

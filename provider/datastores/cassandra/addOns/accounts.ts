@@ -94,7 +94,11 @@ export const accountSupport: AccountSupport<Options> = {
   databases: "created",
   hasReplication: true,
   rules: {
-    user: { pattern: /^\P{Cc}{1,64}$/u, description: "1 to 64 characters without control characters" },
+    // Cassandra does not escape a role's name in some of its own statements.
+    user: {
+      pattern: /^[^'\p{Cc}]{1,64}$/u,
+      description: "1 to 64 characters without apostrophes or control characters",
+    },
     database: { pattern: /^\w{1,48}$/, description: "1 to 48 letters, digits and underscores" },
     // bcrypt ignores everything after 72 bytes, so a change there would have no effect.
     password: { pattern: /^(?:[ -~]{8,72}|.{8,18})$/u, description: "at most 72 ASCII characters, or 18 others" },

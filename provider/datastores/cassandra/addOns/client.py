@@ -4,6 +4,7 @@ import json
 import logging
 import ssl
 import sys
+import warnings
 
 from cassandra import AuthenticationFailed, ConsistencyLevel
 from cassandra.auth import PlainTextAuthProvider
@@ -11,6 +12,7 @@ from cassandra.cluster import Cluster, NoHostAvailable, Session
 from cassandra.policies import WhiteListRoundRobinPolicy
 
 logging.getLogger("cassandra").addHandler(logging.NullHandler())
+warnings.simplefilter("ignore", DeprecationWarning)
 
 
 def log_in(server: dict, login: dict) -> Session | None:

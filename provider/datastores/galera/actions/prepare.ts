@@ -8,6 +8,7 @@ import {
   waitUntilCertificateIsServed,
   writeCertificates,
 } from "../../../guest/certificates";
+import { endpointNamesOf } from "../../../document/addOns";
 import type { CertificateAuthority } from "../../../document/inputs";
 import { waitUntil } from "../../../waiting";
 import { installStartGuard } from "../../../guest/guard";
@@ -170,7 +171,7 @@ export async function applyConfiguration(
   if (step?.argument === "drop") await recordDroppedAuthorities(guest, cluster);
   const trust = await writeCertificates(
     guest,
-    member,
+    { ...member, aliases: endpointNamesOf(cluster.addOns) },
     { wanted: cluster.authority, step: step?.argument },
     {
       folder: certificateDirectory,

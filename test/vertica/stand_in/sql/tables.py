@@ -59,6 +59,11 @@ def drop(request: Request) -> None:
         del request.catalog["tables"][request["name"]]
 
 
+def change_owner(request: Request) -> None:
+    request.existing("users", request["owner"])
+    request.existing("tables", request["name"])["owner"] = request["owner"]
+
+
 def grantees_of(request: Request) -> list[str]:
     for user in set(request.names("users")) - {"public"}:
         request.existing("users", user)
@@ -131,6 +136,7 @@ FORMS: list[Form] = [
         "CREATE TABLE",
         create,
     ),
+    (rf"alter table {TABLE} owner to (?P<owner>\w+)", "ALTER TABLE", change_owner),
     (rf"drop table (?P<optional>if exists )?{TABLE}(?: cascade)?", "DROP TABLE", drop),
     (
         rf"grant (?P<rights>all(?: privileges)?|(?:usage|create)(?: , (?:usage|create))?) on schema public"

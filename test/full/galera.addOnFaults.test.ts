@@ -1,0 +1,62 @@
+import { equal, ok } from "node:assert/strict";
+import { mock } from "node:test";
+import { datastoreByName } from "../../provider/datastores";
+import type { Guest } from "../../provider/guest/guest";
+import { Cluster } from "../steps/cluster";
+
+describe("a run that stops in the middle of adding the optional features, on a real MariaDB server", function () {
+  const cluster = new Cluster(this, { datastore: "galera", port: 3306, options: async () => ({ vendor: "mariadb" }) });
+  this.timeout("20m");
+  const leftovers = `ls -d /etc/datastores/{endpoint,metrics,modules} /etc/agent.conf 2>/dev/null || true
+ss -Hltn '( sport = 9100 or sport = 9104 )'; ip -o address show | grep /32 || true
+mariadb -N -e "SELECT User FROM mysql.user WHERE User IN ('web', 'datastores-metrics')"`;
+  after(() => mock.restoreAll());
+
+  /** Runs with these arguments, and fails every change after the first `count`. Returns whether the run finished. */
+  async function runUpTo(count: number, features: object): Promise<boolean> {
+    let remaining = count;
+    const limited =
+      <Args extends unknown[], Result>(change: (...args: Args) => Promise<Result>) =>
+      (...args: Args) =>
+        remaining-- > 0 ? change(...args) : Promise.reject(new Error("interrupted"));
+    const limit = (guest: Guest): Guest => ({ ...guest, run: limited(guest.run), write: limited(guest.write) });
+    const { handlers } = datastoreByName("galera").actions;
+    for (const [action, handler] of Object.entries(handlers))
+      mock.method(handlers, action, ((context, ...rest) =>
+        handler({ ...context, guest: (name) => context.guest(name).then(limit) }, ...rest)) as typeof handler);
+    cluster.arguments = features;
+    const failure = await cluster.up(["db-1"]).then(
+      () => undefined,
+      (error: Error) => error,
+    );
+    mock.restoreAll();
+    ok(failure?.message.includes("interrupted") ?? true, failure);
+    return failure === undefined;
+  }
+
+  const featuresOf = {
+    users: () => ({ databases: { shop: {} }, users: { web: { access: { shop: "write" } } } }),
+    modules: () => ({ modules: { agent: { files: { "/etc/agent.conf": { content: "on" } }, script: "true" } } }),
+    endpoint: () => ({ endpoint: {}, endpointAddress: cluster.access.addresses[0]!.replace(/\d+$/, "200") }),
+    metrics: () => ({ metrics: true }),
+  };
+
+  it("begins with a bare cluster", async () => void (await cluster.up(["db-1"])));
+
+  for (const [name, features] of Object.entries(featuresOf))
+    it(`can be reverted after each change of ${name}, and repeated`, async () => {
+      const revert = async (count: number) => {
+        cluster.arguments = {};
+        await cluster.up(["db-1"]);
+        equal(await cluster.runOn("db-1", leftovers), "", `after ${count} changes`);
+      };
+      let count = 1;
+      for (; !(await runUpTo(count, features())); count++) await revert(count);
+      ok(count > 3);
+      await revert(count);
+      await runUpTo(count - 2, features());
+      await cluster.up(["db-1"]);
+      equal(await cluster.up(["db-1"]), "");
+      await revert(count);
+    });
+});
