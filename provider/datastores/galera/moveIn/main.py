@@ -44,8 +44,10 @@ def is_working() -> bool:
 
 def client_options(source: dict) -> str:
     options = {"port": 3306, **{key: source[key] for key in ("host", "port", "user", "password") if key in source}}
+    # MariaDB's clients verify by default since 11.4, and would reject a certificate that the source has signed itself.
+    options["ssl-verify-server-cert"] = int("caCertificate" in source)
     if "caCertificate" in source:
-        options.update({"ssl-ca": FOLDER / "ca.pem", "ssl-verify-server-cert": 1})
+        options["ssl-ca"] = FOLDER / "ca.pem"
     escaped = {key: re.sub(r'([\\"])', r"\\\1", str(value)) for key, value in options.items()}
     return "[client]\n" + "".join(f'{key} = "{value}"\n' for key, value in escaped.items())
 
