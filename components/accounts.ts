@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { Cluster } from "../provider";
 import { skipIfInputUndefined } from "./outputs";
 
-/** What a user may do in a database. docs/users.md lists the privileges of each datastore. */
+/** A user's level of access to a database. docs/users.md lists the privileges of each datastore. */
 export const AccessLevel = {
   /** Read all data. */
   Read: "read",

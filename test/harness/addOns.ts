@@ -10,7 +10,7 @@ export interface Login {
   password: string;
 }
 
-/** What the shared tests of the optional features need to know about a datastore. */
+/** The datastore-specific settings and operations for the shared tests of the optional features. */
 export interface Subject {
   members: string[];
   /** A user's and a database's name, and a password, with the most awkward characters that the datastore allows. */

@@ -14,7 +14,7 @@ import { checkModulePath } from "./validate";
 const folder = addOnFolderOf("modules");
 const stateFile = `${folder}/state.json`;
 
-/** What a member has of one module. It is written before any change, and gets its checksum after the last. */
+/** The record of one module on a member. It is written before the first change, and gets a checksum after the last. */
 interface AppliedModule {
   name: string;
   paths: string[];
