@@ -10,6 +10,7 @@ import { pollServer, noProgressTimeoutSeconds, createProgressMeter, type ServerV
 import { runWriteCommands, queryServer, type RedisContext, type ServerView } from "../cluster/client";
 import { vendorPackagesAndUser } from "../settings/configuration";
 import { createReplicaSyncCheck } from "./replication";
+import { waitUntilVotersKnowReplica } from "./voters";
 import { waitForRunningSlotMove } from "../slots/move";
 import { findSelfNode } from "../cluster/nodes";
 import {
@@ -165,12 +166,14 @@ const waitUntilSaved = ({ authority }: RedisContext, guest: Guest, server: strin
  *
  * - The replica must be in sync. If it were disconnected, the primary would pause writes for a failover that fails.
  * - The replica must have its data on disk. As the new primary, it would lose unsaved data in a crash.
+ * - The primaries must know that it is a replica, or they deny their votes.
  */
 export async function promoteWhenReady(
   cluster: RedisContext,
   guest: Guest,
   prepare: () => Promise<void>,
 ): Promise<void> {
+  await waitUntilVotersKnowReplica(cluster, guest);
   await waitUntilPromotable(cluster, guest);
   await prepare();
   await failOver(cluster, guest);

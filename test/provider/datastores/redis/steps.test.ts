@@ -314,6 +314,21 @@ describe("redis steps", () => {
         deepEqual(all.ran, ["db-2-2 CLUSTER FAILOVER"]);
       }));
 
+    it("waits until a majority of the primaries know that it is a replica, because they would deny their votes", () =>
+      fast(async () => {
+        const all = guests(six);
+        const uninformed = [all.servers["db-1-1"]!, all.servers["db-3-1"]!];
+        for (const server of uninformed) {
+          server.deaf = true;
+          delete server.view.get(idOf("db-2-2"))!.of;
+        }
+        await endsOnlyAfter(done("promote", all, "db-2-2"), () => {
+          deepEqual(all.ran, []);
+          uninformed[0]!.deaf = false;
+        });
+        deepEqual(all.ran, ["db-2-2 CLUSTER FAILOVER"]);
+      }));
+
     it("retries a failover that had no effect", () =>
       fast(async () => {
         const all = guests(six);
@@ -417,7 +432,7 @@ describe("redis steps", () => {
       fast(async () => {
         const all = guests(six);
         // The number of requests needed to see that it is the primary.
-        all.servers["db-2-1"]!.answers = 3;
+        all.servers["db-2-1"]!.answers = 4;
         await rejects(done("promote", all, "db-2-1"), /the server on db-2-1 does not respond/);
       }));
 
