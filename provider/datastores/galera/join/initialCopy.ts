@@ -21,12 +21,13 @@ const streamVersionFile = `find ${data} -maxdepth 1 -name '*_upgrade_info' -prin
  *
  * - The cluster is past its initial creation, which the `hasHadData` flag on the server's volume shows.
  * - The data is larger than `maxCopyMiB`.
- * - The binary log or `wsrep_gtid_mode` is on, because the backup lacks the GTID state.
+ * - The binary log or `wsrep_gtid_mode` is on, unless both are on with `wsrep_gtid_domain_id` 0. Only then does the
+ *   copy continue the cluster's GTIDs, whose position InnoDB stores with the data.
  */
 const backupScript = `! ${volumeHadDataShellCondition} || exit 0
 size=$(du -sm --apparent-size --exclude='ib_logfile*' --exclude='ibtmp*' --exclude='galera.cache' --exclude='gcache.page.*' ${data} | cut -f 1)
 [ "$size" -le ${maxCopyMiB} ] || exit 0
-[ "$(mariadb --batch --skip-column-names -e 'SELECT @@log_bin + @@wsrep_gtid_mode')" = 0 ] || exit 0
+[ "$(mariadb --batch --skip-column-names -e 'SELECT @@log_bin = @@wsrep_gtid_mode AND (NOT @@log_bin OR @@wsrep_gtid_domain_id = 0)')" = 1 ] || exit 0
 folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT
 { mariadb-backup --backup --galera-info --stream=xbstream --user=root --target-dir="$folder" && ${streamVersionFile}; } 2>"$folder/log" | gzip -1 | base64 -w 0 || { tail -n 3 "$folder/log" >&2; exit 1; }`;
 

@@ -2,6 +2,7 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { copyDataToNewMember } from "../../../../provider/datastores/galera/join/initialCopy";
+import { binaryLogSettings } from "../../../../provider/datastores/galera/settings/binaryLog";
 import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
 import { loopback, type Loopback } from "./loopback";
 
@@ -77,4 +78,43 @@ describe("the initial copy between real Galera members", function () {
     const count = "SET SESSION wsrep_sync_wait = 1; SELECT COUNT(*) FROM shop.lines";
     equal(Number(await members.sql("db-3", count)), written);
   });
+});
+
+describe("the initial copy between real Galera members that keep binary logs", function () {
+  this.timeout(120_000);
+  let members: Loopback;
+  const start = (name: string) =>
+    members.start(
+      name,
+      Object.entries(binaryLogSettings(name)).map(([key, value]) => `--${key}=${value}`),
+    );
+  const positionOf = async (name: string) =>
+    /\b0-1-\d+/.exec(
+      await members.sql(name, "SET SESSION wsrep_sync_wait = 1; SELECT 1; SELECT @@gtid_binlog_pos"),
+    )![0];
+
+  before(async function () {
+    if (process.getuid?.() !== 0) this.skip();
+    members = await loopback(["db-1", "db-2", "db-3"]);
+    await start("db-1");
+    await members.sql("db-1", "CREATE DATABASE shop; CREATE TABLE shop.orders (id SERIAL PRIMARY KEY)");
+  });
+  after(() => members?.end());
+
+  const insert = "INSERT INTO shop.orders VALUES ();";
+  for (const [name, donor, before, during] of [
+    ["db-2", "db-1", "CREATE USER clerk", "DO 0"],
+    ["db-3", "db-2", insert, `${insert} CREATE USER auditor`],
+  ] as const)
+    it(`gives ${name} the cluster's GTIDs`, async () => {
+      await members.sql(donor, before);
+      await copyDataToNewMember(members.guest(donor), members.guest(name));
+      await members.sql(donor, during);
+      await start(name);
+      ok(!members.log(name).includes("Proceeding with SST"));
+      for (const writer of [name, "db-1"]) {
+        await members.sql(writer, insert);
+        equal(await positionOf(name), await positionOf("db-1"));
+      }
+    });
 });
