@@ -4,6 +4,7 @@ import { down, folder as devcloud, checkHostRequirements, reserve, up } from "..
 import { errorMessage } from "../provider/errors";
 import { engine } from "../tools/engine";
 import { cluster } from "./cluster";
+import { features } from "./features";
 import { throwIfInterrupted, handleSignals, interrupted } from "./interruption";
 import { phases } from "./phases";
 import { previews } from "./previews";
@@ -12,7 +13,7 @@ import { memory, tuning } from "./tuning";
 const folder = `${devcloud}.bench`;
 const log = (line: string) => console.error(line);
 const remove = () => rmSync(folder, { recursive: true, force: true });
-const parts = { cluster, previews, phases, tuning, memory };
+const parts = { cluster, features, previews, phases, tuning, memory };
 
 /** Runs the named benchmarks. Prints the results as Markdown to standard output, and progress to standard error. */
 async function bench(named: string[]): Promise<void> {

@@ -1,7 +1,16 @@
 import * as pulumi from "@pulumi/pulumi";
-import { GaleraCluster, type Tuning } from "pulumi-openstack-datastores";
+import { GaleraCluster, type BackupStoreArgs, type Tuning } from "pulumi-openstack-datastores";
 
 const config = new pulumi.Config();
+
+const store = config.getSecretObject<BackupStoreArgs>("backupStore");
+const features = store && {
+  databases: { shop: {} },
+  users: { web: { access: { shop: "write" as const } }, reports: { access: { shop: "read" as const } } },
+  endpoint: {},
+  metrics: { allowedCidrs: ["198.18.0.0/15"] },
+  backup: { to: store, password: "the password of a benchmark" },
+};
 
 const clusters = Array.from(
   { length: config.requireNumber("clusters") },
@@ -17,6 +26,7 @@ const clusters = Array.from(
       configuration: config.getObject<Record<string, string>>("configuration"),
       access: { user: "debian", privateKey: config.requireSecret("privateKey") },
       deletionProtection: false,
+      ...features,
     }),
 );
 
