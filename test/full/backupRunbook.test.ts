@@ -1,11 +1,10 @@
 import { doesNotMatch, equal, match, notEqual, ok } from "node:assert/strict";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import execa from "execa";
-import { stack, type Stack } from "../../demo/stack";
-import { down, exec, folder as devcloud, objectStore, reserve, startService, stopService, up } from "../../devcloud";
-import { engine } from "../../tools/engine";
-import { rootOnly } from "../devcloud/cloud";
+import type { Stack } from "../../demo/stack";
+import { exec, objectStore, startService, stopService } from "../../devcloud";
+import { useExample } from "../harness/example";
 import { inOrder } from "../support/inOrder";
 
 const root = join(__dirname, "../..");
@@ -17,10 +16,10 @@ const [createStack, ...laterSteps] = [...runbook.matchAll(/```sh\n(.*?)```/gs)].
 describe("the disaster recovery runbook, with Swift and an application credential", function () {
   this.timeout("20m");
   inOrder(this);
-  const [folder, password, quiet] = [`${devcloud}.runbook`, "the password in the safe", () => undefined];
+  const [password, quiet] = ["the password in the safe", () => undefined];
   const configure =
     "pulumi config set-all --plaintext volumeSize=2 --plaintext keepVolumes=false --plaintext deletionProtection=false";
-  let example: Stack, secret: string, release: (() => void) | undefined;
+  let example: Stack, secret: string;
 
   /** Runs shell commands in the example's folder, where `npx` runs this repository's command line. */
   async function shell(commands: string, { reject = true } = {}) {
@@ -40,13 +39,8 @@ describe("the disaster recovery runbook, with Swift and an application credentia
   }
   const cli = (words: string, options = {}) => shell(`npx pulumi-openstack-datastores ${words}`, options);
 
-  before(async function () {
-    rootOnly(this);
-    const tools = await engine(quiet);
-    release = await reserve(quiet);
-    await down(quiet);
-    await up(quiet);
-    example = await stack(tools, join(root, "examples/galera"), folder, "production");
+  useExample("galera", "production", async (stack) => {
+    example = stack;
     const { stdout } = await exec(
       "openstack --os-cloud devcloud application credential create backups -f json".split(" "),
     );
@@ -61,13 +55,6 @@ describe("the disaster recovery runbook, with Swift and an application credentia
     };
     writeFileSync(join(example.program, "store.json"), JSON.stringify({ swift }));
     writeFileSync(join(example.program, "password.txt"), `${password}\n`);
-  });
-
-  after(async () => {
-    if (!release) return;
-    await down(quiet);
-    rmSync(folder, { recursive: true, force: true });
-    release();
   });
 
   it("creates a cluster with backups, and keeps their secrets out of the plain state", async () => {

@@ -1,20 +1,16 @@
 import { deepEqual, equal, match } from "node:assert/strict";
-import { readFileSync, rmSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import execa from "execa";
-import { stack, type Stack } from "../../demo/stack";
-import { down, folder as devcloud, reserve, up } from "../../devcloud";
-import { engine } from "../../tools/engine";
-import { Cloud, rootOnly } from "../devcloud/cloud";
+import type { Stack } from "../../demo/stack";
+import { Cloud } from "../devcloud/cloud";
+import { useExample } from "../harness/example";
 import { inOrder } from "../support/inOrder";
 
 describe("the example for an empty project", function () {
   this.timeout("15m");
   inOrder(this);
-  const folder = `${devcloud}.empty`;
-  const quiet = () => undefined;
   let example: Stack;
-  let release: (() => void) | undefined;
 
   const cli = (command: string, ...args: string[]) =>
     execa(
@@ -26,13 +22,8 @@ describe("the example for an empty project", function () {
       },
     );
 
-  before(async function () {
-    rootOnly(this);
-    const tools = await engine(quiet);
-    release = await reserve(quiet);
-    await down(quiet);
-    await up(quiet);
-    example = await stack(tools, join(__dirname, "../../examples/empty-project"), folder, "test");
+  useExample("empty-project", "test", async (stack) => {
+    example = stack;
     // This project has no network of its own.
     example.env.OS_CLOUD = "devcloud-other";
     const { stdout: publicKey } = await execa("ssh-keygen", ["-y", "-f", example.keyFile]);
@@ -43,13 +34,6 @@ describe("the example for an empty project", function () {
       stdin: "pipe",
       input: readFileSync(example.keyFile, "utf8"),
     });
-  });
-
-  after(async () => {
-    if (!release) return;
-    await down(quiet);
-    rmSync(folder, { recursive: true, force: true });
-    release();
   });
 
   it("previews the cluster's steps and rules before its network exists", async () => {

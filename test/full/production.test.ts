@@ -1,18 +1,18 @@
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from "node:assert/strict";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { get } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import execa from "execa";
 import { createConnection } from "mysql2/promise";
-import { stack, type Stack } from "../../demo/stack";
-import { down, exec, folder as devcloud, powerCut, powerOn, reserve, up } from "../../devcloud";
-import { engine } from "../../tools/engine";
-import { rootOnly, until } from "../devcloud/cloud";
+import type { Stack } from "../../demo/stack";
+import { exec, powerCut, powerOn } from "../../devcloud";
+import { until } from "../devcloud/cloud";
 import { password, s3Stores } from "../harness/backups";
 import { Client } from "../harness/galera/client";
 import { Writer } from "../harness/writer";
 import { absent } from "../steps/cluster";
+import { useExample } from "../harness/example";
 import { inOrder } from "../support/inOrder";
 
 const root = join(__dirname, "../..");
@@ -20,8 +20,7 @@ const root = join(__dirname, "../..");
 describe("examples/production, with the real engine and OpenStack", function () {
   this.timeout("20m");
   inOrder(this);
-  const [folder, quiet] = [`${devcloud}.production`, () => undefined];
-  let example: Stack, writer: Writer | undefined, release: (() => void) | undefined;
+  let example: Stack, writer: Writer | undefined;
   let outputs: {
     endpoint: string;
     caCertificate: string;
@@ -56,13 +55,9 @@ describe("examples/production, with the real engine and OpenStack", function () 
     writeFileSync(file, readFileSync(file, "utf8").replace(from, to));
   }
 
-  before(async function () {
-    rootOnly(this);
-    const tools = await engine(quiet);
-    release = await reserve(quiet);
-    await down(quiet);
-    await up(quiet);
-    example = await stack(tools, join(root, "examples/production"), folder, "test");
+  after(() => writer?.end());
+  useExample("production", "test", async (stack) => {
+    example = stack;
     const plain = [
       "volumeSize=2",
       "keepVolumes=false",
@@ -74,14 +69,6 @@ describe("examples/production, with the real engine and OpenStack", function () 
     const secrets = { backupStore: JSON.stringify((await s3Stores())[0]), backupPassword: password };
     for (const [key, input] of Object.entries(secrets))
       await example.pulumi(["config", "set", "--secret", key], { input, stdin: "pipe" });
-  });
-
-  after(async () => {
-    if (!release) return;
-    await writer?.end();
-    await down(quiet);
-    rmSync(folder, { recursive: true, force: true });
-    release();
   });
 
   it("refuses the endpoint on a network of another project, before it creates anything", async () => {
