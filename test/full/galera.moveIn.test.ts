@@ -6,6 +6,7 @@ import execa from "execa";
 import { createConnection, type Connection } from "mysql2/promise";
 import { runMoveCommand, type MoveCommand } from "../../cli/moveIn";
 import { hostAddress } from "../../devcloud";
+import { newAuthority, newLeafCertificate } from "../../provider/security/certificates";
 import { releases, unpackMySql } from "../../tools/mysql";
 import { until } from "../devcloud/cloud";
 import { Writer } from "../harness/writer";
@@ -44,7 +45,10 @@ for (const { title, image, version } of moves)
 
     async function startMariaDb() {
       const { address } = await cluster.boot("source");
-      const options = "[mysqld]\nbind_address = 0.0.0.0\nlog_bin\nserver_id = 1\n";
+      const authority = await newAuthority("source");
+      const { certificate, key } = await newLeafCertificate(authority, "source", address);
+      await cluster.runOn("source", "cat >/etc/source.pem; chmod 644 /etc/source.pem", `${certificate}\n${key}`);
+      const options = `[mysqld]\nbind_address = 0.0.0.0\nlog_bin\nserver_id = 1\nssl_cert = /etc/source.pem\nssl_key = /etc/source.pem\n`;
       await cluster.runOn(
         "source",
         "mkdir -p /etc/mysql/mariadb.conf.d; cat >/etc/mysql/mariadb.conf.d/99-source.cnf",
@@ -60,7 +64,7 @@ for (const { title, image, version } of moves)
         180,
       );
       await cluster.runOn("source", "mariadb", accountsSql(""));
-      return { host: address, port: 3306 };
+      return { host: address, port: 3306, caCertificate: authority.certificate };
     }
 
     async function startMySql() {
@@ -116,7 +120,7 @@ for (const { title, image, version } of moves)
     it(`refuses what it cannot copy, until that is corrected`, async () => {
       source = await (isMariaDb ? startMariaDb() : startMySql());
       admin = await until("a login", () =>
-        createConnection({ ...source, user: "mover", password, multipleStatements: true }),
+        createConnection({ host: source.host, port: source.port, user: "mover", password, multipleStatements: true }),
       );
       cleanUps.push(() => admin.destroy());
       await admin.query(`CREATE DATABASE shop COLLATE utf8mb4_general_ci; USE shop;
@@ -136,8 +140,26 @@ for (const { title, image, version } of moves)
       await sql("DROP DATABASE shop");
     });
 
-    it(`copies the data under writes, and notices a row that differs`, async () => {
-      const app = await createConnection({ ...source, user: "app", password: "app-password" });
+    if (isMariaDb)
+      it("refuses a source whose certificate another authority signed", async () => {
+        // From here on, the source rejects a connection of the move without TLS.
+        await admin.query("ALTER USER mover REQUIRE SSL");
+        const { certificate: caCertificate } = await newAuthority("another");
+        await rejects(move("start", { caCertificate }), /cannot log in to the source.*certificate/s);
+      });
+
+    it(`copies the data under writes, and notices a row that differs`, async function () {
+      this.timeout("20m");
+      await admin.query("CREATE TABLE bulk (id INT PRIMARY KEY, text VARCHAR(1000))");
+      if (isMariaDb)
+        for (let id = 0; id < 2_000_000; id += 100_000)
+          await admin.query(`INSERT INTO bulk SELECT ${id} + seq, REPEAT(MD5(${id} + seq), 31) FROM seq_1_to_100000`);
+      const app = await createConnection({
+        host: source.host,
+        port: source.port,
+        user: "app",
+        password: "app-password",
+      });
       writer = new Writer({
         put: async (id) => void (await app.query(`INSERT INTO shop.orders (id) VALUES (${id})`)),
         failed: () => undefined,
@@ -145,7 +167,7 @@ for (const { title, image, version } of moves)
       });
       cleanUps.push(() => writer.end());
       const { phase, detail } = await move("start");
-      deepEqual([phase, detail], ["ready", "3 tables have the same checksums"]);
+      deepEqual([phase, detail], ["ready", "4 tables have the same checksums"]);
       await sql("UPDATE shop.`it'ems` SET text = '' WHERE id = 2");
       match((await move("start")).detail, /differ from the source: shop\.it'ems\./);
       await rejects(move("finish"), /have not been found equal/);
