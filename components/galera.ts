@@ -240,7 +240,14 @@ export class GaleraCluster extends pulumi.ComponentResource {
       port,
       typeSpecific: {
         datastore: "galera",
-        options: { vendor, version, configuration, gcacheSize, binaryLog: binaryLogOptionOf(args) },
+        options: {
+          vendor,
+          version,
+          configuration,
+          gcacheSize,
+          binaryLog: binaryLogOptionOf(args),
+          hasEndpoint: args.endpoint && true,
+        },
         rootPassword: securedArgs.rootPassword,
         recovery: recovery && { from: recovery.from, evidence: recovery.evidence },
       },

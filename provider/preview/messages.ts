@@ -27,8 +27,8 @@ export const changedArgumentNames = (
 ): string[] =>
   keys.flatMap((key) =>
     key === "options" && !isUnknown(news.options)
-      ? // This option only follows from `backup`.
-        differingKeys(olds.options, news.options).filter((option) => option !== "binaryLog")
+      ? // These options only follow from `backup` and `endpoint`.
+        differingKeys(olds.options, news.options).filter((option) => !["binaryLog", "hasEndpoint"].includes(option))
       : [toUserArgumentName(news, key)],
   );
 

@@ -59,15 +59,18 @@ describe("the optional features of a MariaDB Galera cluster, on real guests", fu
     address = cluster.access.addresses[0]!.replace(/\d+$/, "200");
     const endpoint = { names: ["db.example.org"] };
     equal(
-      await change({
-        databases,
-        users,
-        userPasswords: { [oddUser]: { password: oddPassword } },
-        endpoint,
-        endpointAddress: address,
-        metrics: true,
-      }),
-      "create-databases db-1; set-users db-1; verify-accounts db-1; configure-endpoint db-1 db-2 db-3; configure-metrics db-1 db-2 db-3",
+      await change(
+        {
+          databases,
+          users,
+          userPasswords: { [oddUser]: { password: oddPassword } },
+          endpoint,
+          endpointAddress: address,
+          metrics: true,
+        },
+        { hasEndpoint: true },
+      ),
+      "configure db-1 db-2 db-3; verify db-1 db-2 db-3; create-databases db-1; set-users db-1; verify-accounts db-1; configure-endpoint db-1 db-2 db-3; configure-metrics db-1 db-2 db-3",
     );
     equal(await change({}), "");
     deepEqual(await problems(), []);
@@ -171,6 +174,23 @@ describe("the optional features of a MariaDB Galera cluster, on real guests", fu
     await change({});
   });
 
+  it("return without a run after all members reboot at once", async () => {
+    await onAll(
+      "touch /run/booted; systemd-run --quiet --on-active=2 --timer-property=AccuracySec=10ms systemctl reboot",
+    );
+    await sleep(10_000);
+    const rebootedAt = Date.now();
+    await until("a write", async () => cluster.writer.firstAfter(rebootedAt), 240);
+    await until("a healthy cluster", async () => (await problems()).length === 0, 120);
+    equal((await holders()).length, 1);
+    deepEqual(await onAll("ss -Hltn '( sport = 9100 or sport = 9104 )' | wc -l; ls /run/booted 2>/dev/null || true"), [
+      "2",
+      "2",
+      "2",
+    ]);
+    doesNotMatch(await change({}), /endpoint|metrics|users/);
+  });
+
   it("serve metrics only to the scraper, and fire an alert when a member is killed", async () => {
     const { metricsKeys, authority } = cluster.state;
     for (const port of [9100, 9104])
@@ -252,7 +272,7 @@ describe("the optional features of a MariaDB Galera cluster, on real guests", fu
   it("are removed without a trace, and leave the data", async () => {
     const acknowledged = await cluster.stopWriting();
     cluster.arguments = {};
-    await change({});
+    doesNotMatch(await change({}, { hasEndpoint: undefined }), /restart/);
     deepEqual(await holders(), []);
     const paths = "/etc/datastores/{endpoint,metrics,modules} /etc/company/* /root/runs /etc/keepalived/*.conf";
     deepEqual(await onAll(`ls -d ${paths} 2>/dev/null || true; ss -Hltn '( sport = 9100 or sport = 9104 )'`), [

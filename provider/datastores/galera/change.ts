@@ -3,6 +3,7 @@ import { differingKeys } from "../../document/unknowns";
 import type { ArgumentChange } from "../datastore";
 import { binaryLogName } from "./settings/binaryLog";
 import { optionNeedsRestart } from "./settings/dynamic";
+import { withImpliedProviderOptions } from "./settings/implied";
 import type { Options } from "./options";
 import { splitProviderOptions } from "./settings/providerOptions";
 import { normalizeOptionLine, optionNameWithoutPrefixes, formatSettingLine } from "./settings/spelling";
@@ -39,14 +40,15 @@ function withPendingConfiguration(status: Status, { members, options }: Argument
 }
 
 /** Maps each option name to its normalized option file line, so that two spellings of a setting compare equal. */
-function normalizedSettings({ configuration, binaryLog }: Options): Record<string, string> {
+function normalizedSettings(options: Options): Record<string, string> {
+  const { configuration, binaryLog } = options;
   const { settings, parts } = splitProviderOptions({ ...configuration, ...(binaryLog && { log_bin: binaryLogName }) });
   return Object.fromEntries([
     ...settings.map(([key, value]) => [
       optionNameWithoutPrefixes(key),
       normalizeOptionLine(formatSettingLine(key, value)),
     ]),
-    ...parts,
+    ...withImpliedProviderOptions(parts, options),
   ]);
 }
 

@@ -164,6 +164,8 @@ export const optionsSchema = z
       .optional(),
     /** Set if the cluster's backups have point-in-time recovery. */
     binaryLog: z.literal(true).optional(),
+    /** Set if the cluster has an endpoint. */
+    hasEndpoint: z.literal(true).optional(),
     configuration: z
       .record(
         z

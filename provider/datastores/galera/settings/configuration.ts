@@ -8,6 +8,7 @@ import type { UpgradablePackages } from "../../../member/upgrade";
 import type { Member, ClusterSpec } from "../../../planning/spec";
 import { binaryLogSettings } from "./binaryLog";
 import { galeraGroupName, mayKeepLongGaleraGroupName } from "./groupName";
+import { withImpliedProviderOptions } from "./implied";
 import type { Options } from "../options";
 import { splitProviderOptions } from "./providerOptions";
 import { verbatimOptionLine, formatSettingLine } from "./spelling";
@@ -105,7 +106,7 @@ export function renderOptionsFile(
   const gcacheSize = options.gcacheSize ?? tuningProfileOfMember(spec, self.name)?.fromVolume?.["gcache.size"];
   const provider = [
     gcacheSize && `gcache.size=${gcacheSize}`,
-    ...parts.map(([key, value]) => `${key}=${value}`),
+    ...withImpliedProviderOptions(parts, options).map(([key, value]) => `${key}=${value}`),
   ].filter(Boolean);
   return renderTemplate(dirname(__dirname), "datastore.cnf", escapeMariadbValue, {
     vendor: vendors[options.vendor].name,

@@ -30,6 +30,7 @@ const allowedOptions = new Map([
   ...defineOptions(true, duration, {
     "evs.inactive_timeout": "PT15S",
     "evs.install_timeout": "PT7.5S",
+    "evs.join_retrans_period": "PT1S",
     "evs.keepalive_period": "PT1S",
     "evs.suspect_timeout": "PT5S",
     "repl.causal_read_timeout": "PT30S",
@@ -98,6 +99,7 @@ function findConflicts(text: string, vendor: string): string[] {
   const given = new Map(parseProviderOptions(text));
   const valueOf = (key: string) => given.get(key) ?? providerOptionDefault(key, vendor);
   const keepalive = durationToSeconds(valueOf("evs.keepalive_period"));
+  const retransmit = durationToSeconds(valueOf("evs.join_retrans_period"));
   const suspect = durationToSeconds(valueOf("evs.suspect_timeout"));
   const inactive = durationToSeconds(valueOf("evs.inactive_timeout"));
   const install = given.has("evs.install_timeout") ? durationToSeconds(valueOf("evs.install_timeout")) : inactive / 2;
@@ -105,6 +107,10 @@ function findConflicts(text: string, vendor: string): string[] {
     [
       keepalive >= 0.1 && 3 * keepalive < suspect,
       "evs.keepalive_period must be at least PT0.1S, and less than a third of evs.suspect_timeout",
+    ],
+    [
+      !given.has("evs.join_retrans_period") || (retransmit >= 0.1 && 3 * retransmit < suspect),
+      "evs.join_retrans_period must be at least PT0.1S, and less than a third of evs.suspect_timeout",
     ],
     [suspect <= inactive, "evs.suspect_timeout must not be longer than evs.inactive_timeout"],
     [

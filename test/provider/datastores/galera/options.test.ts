@@ -71,6 +71,11 @@ describe("galera options", () => {
       "contains an invalid provider option: evs.keepalive_period must be at least PT0.1S, and less than a third of evs.suspect_timeout",
     ],
     [
+      { configuration: { wsrep_provider_options: "evs.join_retrans_period=PT2S" } },
+      "configuration.wsrep_provider_options",
+      "contains an invalid provider option: evs.join_retrans_period must be at least PT0.1S, and less than a third of evs.suspect_timeout",
+    ],
+    [
       { configuration: { aria_block_size: "16K" } },
       "configuration.aria_block_size",
       "must be 8K, because state transfers fail with any other size",
