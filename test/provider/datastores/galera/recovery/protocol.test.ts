@@ -67,3 +67,25 @@ result = [decide(report("db-1", own), peer(other), memory, now).action for now, 
   it("starts over if a member was unreachable", async () =>
     deepEqual(await actions("waiting", "silent"), [null, null, null, null]));
 });
+
+describe("the order in which Galera's recovery agents join a running cluster", () => {
+  const modules = modulesOfSuite();
+  const program = `from protocol import PROTOCOL, Memory, decide
+common = {"protocol": PROTOCOL, "members": [], "parked": True, "off": None, "unfit": None, "promise": None}
+data = {"positionPending": False, "data": {"uuid": "u", "seqno": 1}, "uuid": "u", "committed": 1}
+report = lambda name, server: {**common, **data, "name": name, "server": server}
+def actions(second, times):
+    memory, peers = Memory(), {"db-1": report("db-1", "primary"), "db-2": report("db-2", second)}
+    return [decide(report("db-3", "down"), peers, memory, now).action for now in times]
+result = [actions(second, times) for second, times in given]`;
+
+  it("lets an earlier member go first, for at most 20 s", async () =>
+    deepEqual(
+      await modules().evaluate(program, [
+        ["primary", [0]],
+        ["busy", [0]],
+        ["down", [0, 19, 20]],
+      ]),
+      [["join"], [null], [null, null, "join"]],
+    ));
+});
