@@ -177,6 +177,14 @@ for (const { title, image, version } of moves)
       equal((await move("start")).phase, "ready");
     });
 
+    it("fetches the source's log again if its copy on the member is damaged", async () => {
+      await sql("STOP SLAVE SQL_THREAD; DO SLEEP(1); STOP SLAVE", "db-1");
+      await cluster.runOn("db-1", "truncate -s -5 $(ls /var/lib/datastore/mysql/*relay-bin.0* | tail -n 1)");
+      await sql("FLUSH LOCAL RELAY LOGS; START SLAVE; DO SLEEP(2)", "db-1");
+      match((await move("status")).detail, /Relay log read failure/);
+      equal((await move("start")).phase, "ready");
+    });
+
     it(`switches over within 30 s, with every acknowledged write on every member`, async () => {
       await rejects(move("finish"), /SET GLOBAL read_only = ON/);
       const began = Date.now();

@@ -107,6 +107,15 @@ def start_replication(source: dict, member: Server, position: Position) -> None:
     member.rows("START SLAVE")
 
 
+def fetch_log_again(member: Server) -> None:
+    """Discards the relay logs, which a restart of the member can damage, and continues after the last applied write."""
+    member.rows("STOP SLAVE")
+    status = member.replica_status()
+    position = status["Relay_Master_Log_File"], status["Exec_Master_Log_Pos"]
+    member.rows("CHANGE MASTER TO MASTER_LOG_FILE = %s, MASTER_LOG_POS = %s", *position)
+    member.rows("START SLAVE")
+
+
 def work() -> None:
     """Runs in a unit of its own, so that it outlives the command that started it."""
     source, member = read("source.json"), open_member()
@@ -117,7 +126,13 @@ def work() -> None:
         write("state.json", {"phase": "comparing", "detail": detail})
 
     report("catching up with the source")
-    count = compare(open_source(source), member, report)
+    try:
+        count = compare(open_source(source), member, report)
+    except Failure as failure:
+        if "Relay log read failure" not in str(failure):
+            raise
+        fetch_log_again(member)
+        count = compare(open_source(source), member, report)
     write("state.json", {"phase": "ready", "detail": f"{count} tables have the same checksums"})
 
 
