@@ -42,16 +42,34 @@ function ensureKeystoneKeys(repository: string): void {
     if (!existsSync(name)) writeFileSync(name, `${randomBytes(32).toString("base64url")}=`, { mode: 0o600 });
 }
 
+/** Returns the region of a devcloud and its Keystone. A second region uses the first one's, and its passwords. */
+function identityOf(etc: string, { api }: NetworkLayout, first?: FirstRegion) {
+  const secrets = loadOrCreateSecrets(join(first?.etc ?? etc, "secrets.json"));
+  return { secrets, keystone: `${first?.api ?? api}:5000`, region: first ? "RegionTwo" : "RegionOne" };
+}
+
+/** The configuration folder and the API address of the devcloud that a second region belongs to. */
+export interface FirstRegion {
+  etc: string;
+  api: string;
+}
+
 /**
  * Writes the configuration of every daemon into `etc`. Also writes the users' clouds.yaml, both to `clouds` for use on
  * the host and into `etc` for use in the container.
  */
-export function writeConfiguration(etc: string, clouds: string, network: NetworkLayout, { proxy }: Mirror): void {
+export function writeConfiguration(
+  etc: string,
+  clouds: string,
+  network: NetworkLayout,
+  { proxy, first }: Mirror & { first?: FirstRegion },
+): void {
   for (const repository of ["fernet", "credential"]) ensureKeystoneKeys(join(etc, repository));
-  const passwords = loadOrCreateSecrets(join(etc, "secrets.json"));
+  const identity = identityOf(etc, network, first);
+  const passwords = identity.secrets;
   const { api } = network;
   const data = {
-    secrets: passwords,
+    ...identity,
     api,
     address: network.inside,
     queue: `rabbit://openstack:${passwords.queue}@127.0.0.1:5672/`,
@@ -73,16 +91,17 @@ export function writeConfiguration(etc: string, clouds: string, network: Network
       ejs.render(readFileSync(filename, "utf8"), data, { filename, escape: String }),
     );
   }
+  write("secrets.json", JSON.stringify(passwords));
   for (const host of Object.keys(computeHostZones))
     write(`${host}.conf`, `[DEFAULT]\nhost = ${host}\nstate_path = /var/lib/devcloud/nova/${host}\n`);
   write(
     "seed.json",
-    JSON.stringify({ secrets: passwords, api, network, hosts: computeHostZones, images: Object.keys(images) }),
+    JSON.stringify({ ...identity, api, network, hosts: computeHostZones, images: Object.keys(images) }),
   );
   const entries = {
-    devcloud: cloudEntry(api, "devcloud", passwords.member),
-    "devcloud-other": cloudEntry(api, "other", passwords.member),
-    "devcloud-admin": cloudEntry(api, "admin", passwords.admin),
+    devcloud: cloudEntry(identity, "devcloud", passwords.member),
+    "devcloud-other": cloudEntry(identity, "other", passwords.member),
+    "devcloud-admin": cloudEntry(identity, "admin", passwords.admin),
   };
   for (const file of [clouds, join(etc, "clouds.yaml")])
     writeFileSync(file, stringify({ clouds: entries }), { mode: 0o600 });
@@ -106,12 +125,13 @@ export function s3KeysOf(etc: string, { api }: NetworkLayout): [S3Access, S3Acce
 }
 
 /** Returns a clouds.yaml entry. Each user has a project of the same name. */
-const cloudEntry = (api: string, user: string, password: string) => ({
-  region_name: "RegionOne",
+const cloudEntry = ({ keystone, region }: { keystone: string; region: string }, user: string, password: string) => ({
+  region_name: region,
+  regions: ["RegionOne", "RegionTwo"],
   interface: "public",
   identity_api_version: 3,
   auth: {
-    auth_url: `${api}:5000/v3`,
+    auth_url: `${keystone}/v3`,
     username: user,
     password,
     project_name: user,

@@ -1,36 +1,30 @@
-import execa from "execa";
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import type execa from "execa";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { cacheFolder, acquireFileLock, withFileLock } from "../tools/cache";
+import { acquireFileLock, withFileLock } from "../tools/cache";
 import { cassandraRepository, type Major as CassandraMajor } from "../tools/cassandra";
 import { type Major, mongoDbRepository } from "../tools/mongodb";
 import type { Progress } from "../tools/progress";
 import type { Repository } from "../tools/repository";
 import { BareGuests, bareImage } from "./bare";
-import { s3KeysOf, writeConfiguration, type S3Access } from "./configuration";
-import { type Container, exec as execIn, findRunningContainer, startContainer, stopContainer } from "./container";
-import { initializeDatabases } from "./databases";
+import { s3KeysOf, type S3Access } from "./configuration";
+import { type Container, exec as execIn, findRunningContainer } from "./container";
 import * as faults from "./faults";
 import { ApiProxy } from "./apiProxy";
-import { guestImage, images, preparedImage } from "./image";
-import { removeLeftovers } from "./leftovers";
-import { detectMirror } from "./mirror";
-import { allocateNetwork, connect, disconnect, linkNameOf, type NetworkLayout } from "./network";
+import { preparedImage } from "./image";
+import { Instance } from "./instance";
 import { publishRepository, type ServedRepository } from "./packages";
-import { requireKernelFeatures, requireLinuxAndRoot, requireHostResources } from "./requirements";
+import { setRegionCutOff } from "./regions";
+import { requireLinuxAndRoot, requireHostResources } from "./requirements";
 import { startAll } from "./start";
 import { type Status, readStatus } from "./status";
 import { startDaemon, stopDaemon } from "./supervisor";
-import { buildControlPlaneRootfs } from "./rootfs";
 
 /** The devcloud's folder. Set DEVCLOUD to another folder to use a separate devcloud. */
 export const folder = resolve(dirname(__dirname), process.env.DEVCLOUD ?? ".devcloud");
-const state = join(folder, "state");
-/**
- * A marker file that is written once seeding has finished. It contains the devcloud's network number. A state folder
- * without it is discarded.
- */
-const seededMarker = join(state, "complete");
+const firstRegion = new Instance(folder);
+const secondRegion = new Instance(`${folder}.two`, firstRegion);
+const { state } = firstRegion;
 /** Returns the path of a lock file. It is outside the devcloud's folder, because that folder gets deleted. */
 const lockFile = (suffix: string) => `${folder}.${suffix}`;
 
@@ -47,19 +41,28 @@ export async function checkHostRequirements(progress: Progress): Promise<void> {
 }
 
 /** Starts the devcloud, whatever state it is in. */
-export async function up(progress: Progress): Promise<void> {
-  await runExclusively(progress, async () => {
-    const container = await ensureContainer(progress);
-    await startAll(container, existsSync(seededMarker), progress);
-    writeFileSync(seededMarker, `${container.place.number}`);
+export const up = (progress: Progress): Promise<void> => runExclusively(progress, () => firstRegion.start(progress));
+
+/** Starts the devcloud with a second region, `RegionTwo`, which shares only Keystone with the first. */
+export const upWithSecondRegion = (progress: Progress): Promise<void> =>
+  runExclusively(progress, async () => {
+    await firstRegion.start(progress);
+    await secondRegion.start(progress);
   });
-}
+
+/** Cuts `RegionTwo` off from the first region and from this machine, or connects it again. Its guests keep running. */
+export const cutOffSecondRegion = (isCutOff: boolean): Promise<void> =>
+  setRegionCutOff(requireRunningContainer(secondRegion), isCutOff);
 
 /** Replaces the devcloud with one that runs guests and no OpenStack. It starts in seconds, and `down` removes it. */
 export function upWithoutOpenStack(progress: Progress, image?: string): Promise<BareGuests> {
   return runExclusively(progress, async () => {
     await remove();
-    const { container } = await createContainer([bareImage], () => preparedImage(progress, image), progress);
+    const { container } = await firstRegion.createContainer(
+      [bareImage],
+      () => preparedImage(progress, image),
+      progress,
+    );
     return BareGuests.start(container, folder);
   });
 }
@@ -210,8 +213,8 @@ export async function servePackages(
 /** Starts a proxy that can fail and delay API requests. Clients reach it through its `cloudsYaml`. */
 export const startApiProxy = (): Promise<ApiProxy> => ApiProxy.open(requireRunningContainer().place.inside, cloudsYaml);
 
-function requireRunningContainer(): Container {
-  const found = findRunningContainer(folder);
+function requireRunningContainer(region = firstRegion): Container {
+  const found = findRunningContainer(region.folder);
   if (!found) throw new Error("The devcloud is down: run `npm run devcloud -- up`.");
   return found;
 }
@@ -229,67 +232,7 @@ async function runExclusively<T>(progress: Progress, action: () => Promise<T>): 
   });
 }
 
-/**
- * Returns the running container if it was fully seeded. Otherwise starts a new one, and reuses the existing state if
- * that was fully seeded.
- */
-async function ensureContainer(progress: Progress): Promise<Container> {
-  const found = findRunningContainer(folder);
-  if (found && existsSync(seededMarker)) return found;
-  await stopAndCleanUp();
-  const { container, tree } = await createContainer(
-    Object.keys(images),
-    (name) => guestImage(name, progress),
-    progress,
-  );
-  if (!existsSync(seededMarker)) await initializeDatabases(container, tree, state, progress);
-  return container;
-}
-
-/** Starts a container that has the named guest images and runs no daemon yet. `tree` is its root. */
-async function createContainer(
-  names: string[],
-  imageOf: (name: string) => Promise<string>,
-  progress: Progress,
-): Promise<{ container: Container; tree: string }> {
-  await requireHostResources(folder, progress);
-  await requireKernelFeatures();
-  const [tree, ...trees] = await Promise.all([buildControlPlaneRootfs(progress), ...names.map(imageOf)]);
-  await requireKernelFeatures(tree);
-  if (!existsSync(seededMarker)) rmSync(folder, { recursive: true, force: true });
-  for (const name of ["state", "log", "root"]) mkdirSync(join(folder, name), { recursive: true, mode: 0o700 });
-  const place = await allocateNetwork(
-    folder,
-    existsSync(seededMarker) ? Number(readFileSync(seededMarker, "utf8")) : undefined,
-  );
-  writeConfiguration(join(folder, "etc"), cloudsYaml, place, await detectMirror());
-  const container = await startContainer(folder, place, {
-    tree,
-    images: names.map((name, index) => `${name}=${trees[index]}`),
-    packages: await preparePackageCache(place),
-  });
-  await connect(place, container.pid);
-  return { container, tree };
-}
-
-/**
- * Returns the folder for the apt package cache. Two cache servers would corrupt a shared folder, so the first devcloud
- * uses the original and the others use a copy.
- */
-async function preparePackageCache({ number }: NetworkLayout): Promise<string> {
-  const [shared, copy] = [cacheFolder("packages"), join(state, "packages")];
-  if (number === 0) return shared;
-  if (!existsSync(copy)) await execa("cp", ["--archive", "--reflink=auto", shared, copy]);
-  return copy;
-}
-
 async function remove(): Promise<void> {
-  await stopAndCleanUp();
-  rmSync(folder, { recursive: true, force: true });
-}
-
-async function stopAndCleanUp(): Promise<void> {
-  await stopContainer(folder);
-  await disconnect(folder);
-  await removeLeftovers(state, linkNameOf(folder));
+  if (existsSync(secondRegion.folder)) await secondRegion.remove();
+  await firstRegion.remove();
 }

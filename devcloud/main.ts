@@ -28,10 +28,10 @@ const servers = (names = "") => names.split(",").filter(Boolean);
 
 const commands: Record<string, Command> = {
   up: {
-    usage: "",
-    async run() {
+    usage: "[--two-regions]",
+    async run(flag) {
       process.once("SIGINT", () => void (interruption = handleInterrupt()));
-      await devcloud.up(progress);
+      await (flag === "--two-regions" ? devcloud.upWithSecondRegion : devcloud.up)(progress);
       progress("the devcloud is up; to use it:");
       console.log(`  export OS_CLIENT_CONFIG_FILE=${cloudsYaml} OS_CLOUD=devcloud`);
     },
@@ -84,6 +84,8 @@ const commands: Record<string, Command> = {
   thaw: { usage: "SERVER,…", run: (names) => devcloud.thaw(servers(names)) },
   "cut-network": { usage: "FROM,… TO,…", run: (from, to) => devcloud.blockTraffic(servers(from), servers(to)) },
   "mend-network": { usage: "FROM,… TO,…", run: (from, to) => devcloud.unblockTraffic(servers(from), servers(to)) },
+  "disconnect-region": { usage: "", run: () => devcloud.cutOffSecondRegion(true) },
+  "reconnect-region": { usage: "", run: () => devcloud.cutOffSecondRegion(false) },
   "fill-disk": { usage: "SERVER PATH", run: (server = "", path = "") => devcloud.fillDisk(server, path) },
   "hinder-boots": {
     usage: "SECONDS|never",

@@ -9,9 +9,14 @@ const quiet = () => undefined;
 
 /**
  * Starts a new devcloud before the current suite, and passes `prepare` a stack of one of the examples. Removes both
- * after the suite.
+ * after the suite. `start` starts the devcloud.
  */
-export function useExample(name: string, stackName: string, prepare: (example: Stack) => Promise<void>): void {
+export function useExample(
+  name: string,
+  stackName: string,
+  prepare: (example: Stack) => Promise<void>,
+  start = up,
+): void {
   const folder = `${devcloud}.${name}`;
   let release: (() => void) | undefined;
 
@@ -20,7 +25,7 @@ export function useExample(name: string, stackName: string, prepare: (example: S
     const tools = await engine(quiet);
     release = await reserve(quiet);
     await down(quiet);
-    await up(quiet);
+    await start(quiet);
     await prepare(await stack(tools, join(__dirname, "../../examples", name), folder, stackName));
   });
 
