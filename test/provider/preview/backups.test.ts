@@ -107,6 +107,8 @@ describe("the preview of backups", () => {
 
   it("refuses to destroy a stopped cluster until the final backup is switched off", async () => {
     const stopped = { ...backedUp, state: "stopped" as const, deletionProtection: false };
+    // The provider remembers each cluster's CA by its servers, and other tests use these servers with another CA.
+    await check(stopped, { ...news, backup });
     await rejects(remove("orders", stopped), /final backup failed: the cluster is stopped.*backup\.final to false/);
     const inputs = { ...known, backup, state: "stopped", deletionProtection: false, skipFinalBackup: true };
     await diff("orders", stopped, inputs);
