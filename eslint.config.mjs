@@ -53,6 +53,7 @@ const pureFiles = [
   "lockout",
   "membership",
   "model",
+  "newHistory",
   "options",
   "origin",
   "placement",
@@ -136,12 +137,20 @@ const importRules = [
     ],
   },
   {
-    place: ["requirements", "clusterRequest", "quota", "cloudResources"].map((file) => `provider/preview/${file}.ts`),
+    place: ["requirements", "clusterRequest", "quota", "cloudResources", "cloudChecks", "regions"].map(
+      (file) => `provider/preview/${file}.ts`,
+    ),
     forbidden: [
       evaluatesOnly("requirement checks do no I/O", [
         ...["./clusterRequest", "./earlyChecks", "./memory", "./quota", "./refusals", "./cloudResources"],
-        ...["./imageFacts", "./addressPairs", "node:net"],
-        ...["../document/servers", "../document/volumes", "../document/unknowns"],
+        ...["./imageFacts", "./addressPairs", "./cloudChecks", "./regions", "node:net", "node:util"],
+        ...[
+          "../document/servers",
+          "../document/volumes",
+          "../document/unknowns",
+          "../document/regions",
+          "../security/sshKeys",
+        ],
       ]),
     ],
   },
@@ -152,7 +161,10 @@ const importRules = [
   {
     place: ["provider/member/preflight/*.ts"],
     forbidden: [
-      evaluatesOnly("preflight checks do no I/O", ["./check", "./(clock|duration|network|packages|resources|system)"]),
+      evaluatesOnly("preflight checks do no I/O", [
+        "./check",
+        "./(clock|duration|network|packages|regions|resources|system)",
+      ]),
     ],
   },
   {

@@ -3,6 +3,7 @@ import type { DatabaseArgs, UserArgs } from "./accounts";
 import type { BackupArgs, RestoreArgs } from "./backup";
 import type { MetricsArgs } from "./metrics";
 import type { ModuleArgs } from "./modules";
+import type { RegionArgs } from "./regions";
 
 /** Placement of the members' servers on hypervisor hosts. The values are Nova's server group policies. */
 export const Locality = {
@@ -217,6 +218,13 @@ export interface MemberOverrideArgs {
    * @default The cluster's `flavor`; for MongoDB, the flavor of the member's role.
    */
   flavor?: pulumi.Input<string>;
+  /**
+   * Name of this member's region, which `regions` must list. It cannot change for an existing member. Cassandra does
+   * not accept this override.
+   *
+   * @default The region assigned from `regions`.
+   */
+  region?: string;
 }
 
 /** Options for rolling changes, such as restarts, resizes and rebuilds. */
@@ -517,4 +525,11 @@ export interface ClusterArgs extends BasicClusterArgs {
    * @default Not set.
    */
   upgradeTrigger?: pulumi.Input<string>;
+  /**
+   * The regions to which the members are assigned round-robin. You provide the routing between their networks. An
+   * existing member cannot move to another region.
+   *
+   * @default All members are in the region of the OpenStack provider.
+   */
+  regions?: RegionArgs[];
 }

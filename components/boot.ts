@@ -47,8 +47,11 @@ export async function lookUpFlavorsAndImage(
 async function lookUpFlavor(name: string, lookup: CachedLookup): Promise<CloudFacts["flavors"][string]> {
   const find = (query: openstack.compute.GetFlavorArgs) =>
     ignoreFailure(
-      lookup(`flavor ${JSON.stringify(query)}`, async (options) => {
-        const flavor: Partial<openstack.compute.GetFlavorResult> = await compute.getFlavor(query, options);
+      lookup(`flavor ${JSON.stringify(query)}`, async (options, region) => {
+        const flavor: Partial<openstack.compute.GetFlavorResult> = await compute.getFlavor(
+          { ...query, region },
+          options,
+        );
         const { ram, vcpus = 0, disk = 0 } = flavor;
         // In a preview, the result is empty while the OpenStack provider's own configuration is unknown.
         return ram === undefined ? undefined : { ram, vcpus, disk, id: query.flavorId };
@@ -63,8 +66,8 @@ async function lookUpImage(name: string, lookup: CachedLookup): Promise<CloudFac
   if (isUuid(name)) return lookUpImageId(name, lookup);
   const find = (query: openstack.images.GetImageArgs) =>
     ignoreFailure(
-      lookup(`image ${JSON.stringify(query)}`, async (options) => {
-        const { id, minRamMb, minDiskGb } = await images.getImage(query, options);
+      lookup(`image ${JSON.stringify(query)}`, async (options, region) => {
+        const { id, minRamMb, minDiskGb } = await images.getImage({ ...query, region }, options);
         return { id, minRam: minRamMb, minDisk: minDiskGb };
       }),
     );
@@ -74,7 +77,7 @@ async function lookUpImage(name: string, lookup: CachedLookup): Promise<CloudFac
 
 /** The OpenStack plugin cannot read an image by id, so this only checks the list. The provider then asks Glance. */
 async function lookUpImageId(id: string, lookup: CachedLookup): Promise<CloudFacts["images"][string]> {
-  const listed = foundObject(await lookup("image ids", (options) => images.getImageIds({}, options)));
+  const listed = foundObject(await lookup("image ids", (options, region) => images.getImageIds({ region }, options)));
   if (listed?.ids === undefined) return undefined;
   return listed.ids.includes(id) ? { id, minRam: 0, minDisk: 0 } : { unasked: "it is not in the project's image list" };
 }

@@ -3,6 +3,7 @@ import type { UserLogin } from "./accounts";
 import { withInheritedAliases } from "./aliases";
 import { withDynamicProvider } from "./dynamicProvider";
 import { Unsafe, type ClusterArgs } from "./arguments";
+import type { RegionOutputs } from "./regions";
 import { createCluster, markCommonArgsAsSecret } from "./cluster";
 import { permanentClusterNameOf } from "./name";
 import { defaultMemberCount, numberedMemberValidation, placeNumberedMembers } from "./numbered";
@@ -16,8 +17,8 @@ const port = 9042;
  */
 export interface CassandraClusterArgs extends ClusterArgs {
   /**
-   * Number of members, at least 3. They are assigned round-robin to racks, one rack for each of `availabilityZones`.
-   * All racks must have the same number of members, so that the data are spread evenly.
+   * Number of members, at least 3. They are assigned round-robin to racks, one rack for each of `regions` or else of
+   * `availabilityZones`. All racks must have the same number of members, so that the data are spread evenly.
    *
    * @default `3`
    */
@@ -124,6 +125,8 @@ export class CassandraCluster extends pulumi.ComponentResource {
   declare readonly warnings: pulumi.Output<string[]>;
   /** Availability zone of each member's server, by member name. */
   declare readonly zones: pulumi.Output<Record<string, string>>;
+  /** The members and the security group in each region, by region name. Undefined without the argument `regions`. */
+  declare readonly regions: pulumi.Output<Record<string, RegionOutputs> | undefined>;
   /** Cinder type of each member's volume, by member name. */
   declare readonly volumeTypes: pulumi.Output<Record<string, string>>;
   /** The cluster as a Mermaid diagram. */
@@ -193,10 +196,11 @@ export class CassandraCluster extends pulumi.ComponentResource {
 }
 
 /**
- * Returns the racks, in the order in which members are assigned to them. Each availability zone is a rack. The values
- * of Outputs are not known yet, so each distinct Output counts as one rack.
+ * Returns the racks, in the order in which members are assigned to them. Each region is a rack, or else each availability
+ * zone. The values of Outputs are not known yet, so each distinct Output counts as one rack.
  */
-const racksOf = ({ availabilityZones = ["rack1"] }: ClusterArgs): pulumi.Input<string>[] => availabilityZones;
+const racksOf = ({ regions, availabilityZones = ["rack1"] }: ClusterArgs): pulumi.Input<string>[] =>
+  regions?.map(({ name }) => name) ?? availabilityZones;
 
 const validation: ClusterValidation<CassandraClusterArgs> = {
   ...numberedMemberValidation,
@@ -229,18 +233,22 @@ function memberCountErrors({ members = defaultMemberCount, allowUnsafe = [] }: C
 function rackErrors(args: CassandraClusterArgs, cluster: string): string[] {
   const { allowUnsafe = [], memberOverrides = {} } = args;
   const racks = racksOf(args);
-  const zoneOverrides = Object.entries(memberOverrides).filter(([, { zone }]) => zone !== undefined);
-  const errors = zoneOverrides.map(
-    ([member]) =>
-      `memberOverrides.${member}.zone cannot be set, because a member's zone is its rack. Racks are assigned from availabilityZones`,
-  );
+  const [key, argument, plural] = args.regions
+    ? (["region", "regions", "regions"] as const)
+    : (["zone", "availabilityZones", "availability zones"] as const);
+  const errors = Object.keys(memberOverrides)
+    .filter((member) => memberOverrides[member]![key] !== undefined)
+    .map(
+      (member) =>
+        `memberOverrides.${member}.${key} cannot be set, because a member's ${key} is its rack. Racks are assigned from ${argument}`,
+    );
   const sizes = [...new Set(racks)].map(
     (rack) =>
       placeNumberedMembers(cluster, args).filter(({ zoneIndex }) => racks[zoneIndex % racks.length] === rack).length,
   );
   if (new Set(sizes).size > 1 && !allowUnsafe.includes(Unsafe.UnevenRacks))
     errors.push(
-      `members must be spread evenly over the racks (availability zones); the racks have ${sizes.join(", ")} members, so members of the smaller racks hold more rows. To accept this risk, set allowUnsafe: ["${Unsafe.UnevenRacks}"]`,
+      `members must be spread evenly over the racks (${plural}); the racks have ${sizes.join(", ")} members, so members of the smaller racks hold more rows. To accept this risk, set allowUnsafe: ["${Unsafe.UnevenRacks}"]`,
     );
   return errors;
 }

@@ -5,8 +5,16 @@ import type { PreviousStackState, CloudFacts } from "../provider";
 import type { ClusterArgs } from "./arguments";
 import { lookUpFlavorsAndImage } from "./boot";
 import { lookUpSecurityGroups } from "./firewall";
-import { createCachedLookup, ignoreFailure, resolveInputIfKnown, uniqueMatch, type CachedLookup } from "./lookup";
+import {
+  createCachedLookup,
+  foundObject,
+  ignoreFailure,
+  resolveInputIfKnown,
+  uniqueMatch,
+  type CachedLookup,
+} from "./lookup";
 import { lookUpNetworks, resolveNetworkId } from "./network";
+import { splitByRegion } from "./regions";
 import type { ClusterSpec } from "./spec";
 
 const { compute, networking, blockstorage, identity } = openstack;
@@ -52,16 +60,32 @@ async function machinesAreUnchanged(
  * The flavors and the image are looked up in every run, because any run may have to recreate a lost server. The rest is
  * looked up only if a server or volume changes.
  */
-export async function lookUpCloudResources(
-  { args, component, deferredChecks }: ClusterSpec,
-  change: DesiredServersAndVolumes,
-): Promise<CloudFacts> {
+export async function lookUpCloudResources(spec: ClusterSpec, change: DesiredServersAndVolumes): Promise<CloudFacts> {
   // The arguments and the component's `dependsOn` may stand for resources that this run creates first.
-  await Promise.all([resolveInputIfKnown<unknown>(deferredChecks), resolveInputIfKnown(component.urn)]);
-  const lookup = createCachedLookup(component);
+  await Promise.all([resolveInputIfKnown<unknown>(spec.deferredChecks), resolveInputIfKnown(spec.component.urn)]);
+  if (spec.args.regions === undefined) return lookUpInRegion(spec, change);
+  const found = await Promise.all(
+    splitByRegion(spec).map(async (part) => [part.region!.name, await lookUpInRegion(part, change)] as const),
+  );
+  const flavors = found
+    .flatMap(([, facts]) => Object.entries(facts.flavors))
+    .filter(([, flavor]) => foundObject(flavor));
+  return {
+    flavors: Object.fromEntries(flavors),
+    images: {},
+    networks: {},
+    quotas: {},
+    regions: Object.fromEntries(found),
+  };
+}
+
+async function lookUpInRegion(spec: ClusterSpec, change: DesiredServersAndVolumes): Promise<CloudFacts> {
+  const { args, region } = spec;
+  const lookup = createCachedLookup(spec);
+  const previousFlavors = change.before.then((before) => storedFlavors(before, region?.name));
   const [boot, rest] = await Promise.all([
-    lookUpFlavorsAndImage(args, change.before.then(storedFlavors), lookup),
-    lookUpForChange(args, change, lookup),
+    lookUpFlavorsAndImage(args, previousFlavors, lookup),
+    region?.isLost ? { networks: {}, quotas: {} } : lookUpForChange(args, change, lookup),
   ]);
   return { ...boot, ...rest, ...(args.endpoint && { endpointNetwork: await resolveNetworkId(args.network, lookup) }) };
 }
@@ -91,23 +115,32 @@ async function lookUpForChange(
 }
 
 const lookUpZoneNames = (lookup: CachedLookup): Promise<string[] | undefined> =>
-  ignoreFailure(lookup("zones", async (options) => (await compute.getAvailabilityZones({}, options)).names)).then(
-    uniqueMatch,
-  );
+  ignoreFailure(
+    lookup("zones", async (options, region) => (await compute.getAvailabilityZones({ region }, options)).names),
+  ).then(uniqueMatch);
 
 /** Returns the fingerprint of the named key pair, or undefined if it does not exist. */
 const lookUpKeyPairFingerprint = (keyPair: string, lookup: CachedLookup): Promise<string | undefined> =>
   ignoreFailure(
-    lookup(`keypair ${keyPair}`, async (options) => (await compute.getKeypair({ name: keyPair }, options)).fingerprint),
+    lookup(
+      `keypair ${keyPair}`,
+      async (options, region) => (await compute.getKeypair({ name: keyPair, region }, options)).fingerprint,
+    ),
   ).then(uniqueMatch);
 
 /** Returns the flavors that the previous state specifies for the cluster's servers. */
-function storedFlavors({ cluster }: PreviousStackState): string[] {
-  const { flavor, memberOverrides = {} } = (cluster?.servers ?? {}) as {
+function storedFlavors({ cluster }: PreviousStackState, region: string | undefined): string[] {
+  const {
+    flavor,
+    regions,
+    memberOverrides = {},
+  } = (cluster?.servers ?? {}) as {
+    regions?: { name: string; flavor?: unknown }[];
     flavor?: unknown;
     memberOverrides?: Record<string, { flavor?: unknown }>;
   };
-  return [flavor, ...Object.values(memberOverrides).map((override) => override.flavor)].filter(
+  const regional = regions?.find(({ name }) => name === region)?.flavor;
+  return [regional ?? flavor, ...Object.values(memberOverrides).map((override) => override.flavor)].filter(
     (name) => typeof name === "string",
   );
 }
@@ -119,21 +152,23 @@ const specifiesZone = ({ availabilityZones, memberOverrides = {} }: ClusterArgs)
 async function lookUpQuotas(lookup: CachedLookup): Promise<Pick<CloudFacts, "quotas" | "volumeTypes">> {
   const lookUpForProject = <T>(
     cacheKey: string,
-    call: (projectId: string, options: pulumi.InvokeOptions) => Promise<T>,
+    call: (scope: { projectId: string; region: string | undefined }, options: pulumi.InvokeOptions) => Promise<T>,
   ): Promise<T | undefined> =>
     ignoreFailure(
-      lookup(cacheKey, async (options) => {
+      lookup(cacheKey, async (options, region) => {
         const project = await ignoreFailure(
           lookup("its project", () => identity.getAuthScope({ name: "datastores" }, options)),
         ).then(uniqueMatch);
-        return call(project!.projectId, options);
+        return call({ projectId: project!.projectId, region }, options);
       }),
     ).then(uniqueMatch);
   const [limits, storage, network] = await Promise.all([
     // An empty id means the current project. Passing an id, even that project's own, requires the admin role.
-    ignoreFailure(lookup("limits", (options) => compute.getLimitsV2({ projectId: "" }, options))).then(uniqueMatch),
-    lookUpForProject("volumes", (projectId, options) => blockstorage.getQuotasetV3({ projectId }, options)),
-    lookUpForProject("ports", (projectId, options) => networking.getQuotaV2({ projectId }, options)),
+    ignoreFailure(lookup("limits", (options, region) => compute.getLimitsV2({ projectId: "", region }, options))).then(
+      uniqueMatch,
+    ),
+    lookUpForProject("volumes", (scope, options) => blockstorage.getQuotasetV3(scope, options)),
+    lookUpForProject("ports", (scope, options) => networking.getQuotaV2(scope, options)),
   ]);
   const quotas = {
     ...(limits && {

@@ -8,6 +8,9 @@ import { checkInstallation } from "./installation";
 import { createMembers } from "./members";
 import { scrapeConfigOutputOf } from "./metrics";
 import { skipIfInputUndefined, caBundleOf } from "./outputs";
+import { lostRegionErrors, quorumWarnings } from "./regionRules";
+import { activePlacesOf, lostRegionsOf } from "./regions";
+import { throwIfErrors } from "./rules";
 import { createGuardsAndJournal } from "./safeguards";
 import type { ClusterDeclaration, ClusterSpec, CommonArgs } from "./spec";
 import { readPreviousCluster } from "./previousState";
@@ -31,30 +34,31 @@ export const markCommonArgsAsSecret = <Args extends CommonArgs>(args: Args): Arg
  * remaining fields. For example, `urlOf` builds connection strings from the endpoints and the password.
  */
 export function createCluster(declaration: ClusterDeclaration) {
-  const { component, name, args } = declaration;
+  const { component, name, args, typeSpecific } = declaration;
   checkInstallation(name);
+  checkRegions(declaration);
   const previous = readPreviousCluster(component, declaration.resource, name);
   const { access, generatedKey } = withShortStackTraces(() => resolveAccess(declaration, previous));
   const spec: ClusterSpec = { ...declaration, args: { ...args, access } };
   const document = buildClusterInputs(spec);
-  const { members, resources, placed, servers, flavors, rules, endpointAddress, serverGroupIds, securityGroupId } =
-    withShortStackTraces(() => createMembers(spec, document, previous));
-  const journal = withShortStackTraces(() =>
-    createGuardsAndJournal(spec, { ...document, members, servers, endpointAddress }, resources, previous),
-  );
+  const created = withShortStackTraces(() => createMembers(spec, document, previous));
+  const { members, placed, servers, flavors, rules, endpointAddress, lostAddresses, serverGroupIds } = created;
+  const inputs = { ...document, members, servers, endpointAddress, lostAddresses };
+  const journal = withShortStackTraces(() => createGuardsAndJournal(spec, inputs, created.resources, previous));
   const cluster = new Cluster(
     name,
-    { ...document, members, places: placed, flavors, servers, endpointAddress, journal },
+    { ...inputs, places: placed, flavors, journal },
     // Delete the security group rules after the cluster, so that a destroy refused by deletion protection leaves the
     // members' network intact.
     { parent: component, dependsOn: rules },
   );
   const outputs = {
-    ...memberOutputsOf(declaration, members, placed),
+    ...memberOutputsOf({ ...declaration, places: activePlacesOf(declaration) }, members, placed),
     ...clusterOutputsOf(cluster),
     scrapeConfig: scrapeConfigOutputOf(declaration, members, cluster),
     sshPrivateKey: pulumi.output(generatedKey),
-    securityGroupId,
+    securityGroupId: created.securityGroupId,
+    ...(typeSpecific.datastore !== "vertica" && { regions: pulumi.output(created.regions) }),
   };
   const endpoint = pulumi.output(endpointAddress).apply((address) => address && `${address}:${declaration.port}`);
   const hosts = endpointAddress ? endpoint.apply((value) => [value!]) : outputs.endpoints;
@@ -65,6 +69,17 @@ export function createCluster(declaration: ClusterDeclaration) {
   const usersOf = <Description>(describe: (endpoints: string[], login: Login) => Description) =>
     usersOutputOf(cluster, args.users, hosts, describe);
   return { cluster, outputs, password: pulumi.secret(cluster.rootPassword), urlOf, usersOf, endpoint, serverGroupIds };
+}
+
+/** Refuses lost regions that the cluster cannot do without, and warns about regions that it could not lose. */
+function checkRegions({ name, component, places, args, typeSpecific: { datastore } }: ClusterDeclaration): void {
+  if (args.regions === undefined) return;
+  throwIfErrors(name, lostRegionErrors({ places, args, datastore }));
+  const lost = lostRegionsOf(args).map(
+    (region) => `${region.name} is marked as lost, so the cluster runs without its members`,
+  );
+  for (const warning of [...lost, ...quorumWarnings({ places: activePlacesOf({ places, args }), args, datastore })])
+    void pulumi.log.warn(`${name}: ${warning}`, component);
 }
 
 type CreatedMembers = ReturnType<typeof createMembers>;

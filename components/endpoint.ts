@@ -34,7 +34,7 @@ export function createEndpointPort(
 ): pulumi.Output<string> | undefined {
   if (args.endpoint === undefined) return undefined;
   const { address, floatingIp } = args.endpoint;
-  const lookup = createCachedLookup(component);
+  const lookup = createCachedLookup({ component });
   const networkId = resolveNetworkId(args.network, lookup);
   // A port with a given address must name its subnet.
   const onlySubnet = () => openstack.networking.getSubnetOutput({ networkId, ipVersion: 4 }, { parent: component }).id;

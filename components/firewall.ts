@@ -12,31 +12,63 @@ import {
   type CachedLookup,
 } from "./lookup";
 import { exporterPortsOf } from "./metrics";
+import { readStoredRuleNames } from "./previousState";
+import { regionalResource } from "./regions";
 import type { ClusterSpec } from "./spec";
 
 type RuleArgs = Partial<openstack.networking.SecGroupRuleArgs>;
 
-/** The members' security group, and a promise of all its rules. */
+/** The members' security group, and a promise of its rules. */
 export interface Firewall {
   group: openstack.networking.SecGroup;
   rules: Promise<pulumi.Resource[]>;
+  /** Registers the rule that admits a member from another region. Returns nothing in a lost region. */
+  admit(member: { name: string; address: pulumi.Output<string> }): pulumi.Resource[];
 }
 
+type CreateRule = (suffix: string, rule: RuleArgs) => pulumi.Resource;
+
 /**
- * Registers the members' security group and its rules. A single rule that references the group itself lets members
- * reach each other on all ports, so adding members changes no rule.
+ * Registers the members' security group and its rules. A single rule that references the group itself lets the members
+ * in one region reach each other on all ports. A group cannot refer to one in another region.
  */
-export function createSecurityGroup(
-  { name, port, args, component, typeSpecific }: ClusterSpec,
-  options: pulumi.CustomResourceOptions,
-): Firewall {
-  const group = new openstack.networking.SecGroup(name, { name, description: `Members of ${name}` }, options);
-  const createRule = (suffix: string, rule: RuleArgs) =>
-    new openstack.networking.SecGroupRule(
-      `${name}-${suffix}`,
-      { securityGroupId: group.id, direction: "ingress", ethertype: "IPv4", ...rule },
-      { ...options, deleteBeforeReplace: true },
-    );
+export function createSecurityGroup(spec: ClusterSpec, options: pulumi.CustomResourceOptions): Firewall {
+  const { name } = spec;
+  const region = spec.region?.name;
+  const [groupName, groupOptions] = regionalResource(spec, name, options);
+  const group = new openstack.networking.SecGroup(
+    groupName,
+    { name, description: `Members of ${name}`, region },
+    groupOptions,
+  );
+  const common = { securityGroupId: group.id, direction: "ingress", ethertype: "IPv4", region };
+  if (spec.region?.isLost) {
+    // Rules can be neither created nor deleted there, so exactly the existing ones are declared. They are not retained
+    // like the other resources, because a rule that the user has removed meanwhile must go when the region is back.
+    const frozen = { ...options, ignoreChanges: ["*"], deletedWith: group };
+    const keep = (rule: string) => new openstack.networking.SecGroupRule(rule, common, frozen);
+    return { group, rules: readStoredRuleNames(spec).then((names) => names.map(keep)), admit: () => [] };
+  }
+  const createRule: CreateRule = (suffix, rule) => {
+    const [ruleName, ruleOptions] = regionalResource(spec, `${name}-${suffix}`, {
+      ...options,
+      deleteBeforeReplace: true,
+    });
+    return new openstack.networking.SecGroupRule(ruleName, { ...common, ...rule }, ruleOptions);
+  };
+  const members = createRule("members", { remoteGroupId: group.id });
+  return {
+    group,
+    rules: openPorts(spec, createRule).then((rules) => [members, ...rules]),
+    admit: (member) => [
+      createRule(`member-${member.name}`, { remoteIpPrefix: pulumi.interpolate`${member.address}/32` }),
+    ],
+  };
+}
+
+/** Registers the rules for SSH, clients and Prometheus. */
+async function openPorts(spec: ClusterSpec, createRule: CreateRule): Promise<pulumi.Resource[]> {
+  const { port, args, typeSpecific } = spec;
   const openPort = async (
     purpose: string,
     tcpPort: number,
@@ -49,12 +81,11 @@ export function createSecurityGroup(
         ...remoteOf(pulumi.output(source)),
       }),
     );
-  const lookup = createCachedLookup(component);
+  const lookup = createCachedLookup(spec);
   const fromGroup = (source: pulumi.Output<string>): RuleArgs => ({
     remoteGroupId: source.apply(async (nameOrId) => foundObject(await lookUpGroup(nameOrId, lookup))?.id ?? nameOrId),
   });
-  const rules = Promise.all([
-    [createRule("members", { remoteGroupId: group.id })],
+  const rules = await Promise.all([
     openPort("ssh", 22, args.access.allowedCidrs ?? ["0.0.0.0/0"], fromCidr),
     openPort("clients", port, args.allowedCidrs ?? [], fromCidr),
     openPort("clients-group", port, args.allowedSecurityGroups ?? [], fromGroup),
@@ -63,7 +94,7 @@ export function createSecurityGroup(
       openPort(`metrics-${each}-group`, each, args.metrics?.allowedSecurityGroups ?? [], fromGroup),
     ]),
   ]);
-  return { group, rules: rules.then((lists) => lists.flat()) };
+  return rules.flat();
 }
 
 const fromCidr = (cidr: pulumi.Output<string>): RuleArgs => ({

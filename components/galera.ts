@@ -3,6 +3,7 @@ import { urlCredentialsOf, type Login } from "./accounts";
 import { withInheritedAliases } from "./aliases";
 import { withDynamicProvider } from "./dynamicProvider";
 import { Unsafe, type ClusterArgs } from "./arguments";
+import type { RegionOutputs } from "./regions";
 import { createCluster, markCommonArgsAsSecret } from "./cluster";
 import type { EndpointArgs } from "./endpoint";
 import { permanentClusterNameOf } from "./name";
@@ -198,6 +199,8 @@ export class GaleraCluster extends pulumi.ComponentResource {
   declare readonly warnings: pulumi.Output<string[]>;
   /** Availability zone of each member's server, by member name. */
   declare readonly zones: pulumi.Output<Record<string, string>>;
+  /** The members and the security group in each region, by region name. Undefined without the argument `regions`. */
+  declare readonly regions: pulumi.Output<Record<string, RegionOutputs> | undefined>;
   /** Cinder type of each member's volume, by member name. */
   declare readonly volumeTypes: pulumi.Output<Record<string, string>>;
   /** The cluster as a Mermaid diagram. */
@@ -240,14 +243,7 @@ export class GaleraCluster extends pulumi.ComponentResource {
       port,
       typeSpecific: {
         datastore: "galera",
-        options: {
-          vendor,
-          version,
-          configuration,
-          gcacheSize,
-          binaryLog: binaryLogOptionOf(args),
-          hasEndpoint: args.endpoint && true,
-        },
+        options: { vendor, version, configuration, gcacheSize, ...impliedOptionsOf(args) },
         rootPassword: securedArgs.rootPassword,
         recovery: recovery && { from: recovery.from, evidence: recovery.evidence },
       },
@@ -272,9 +268,12 @@ export class GaleraCluster extends pulumi.ComponentResource {
   }
 }
 
-/** The option is absent unless it is needed, so clusters without backups keep their stored inputs. */
-const binaryLogOptionOf = ({ backup, vendor }: GaleraClusterArgs): true | undefined =>
-  (backup !== undefined && backup.pointInTimeDays !== 0 && vendor !== GaleraVendor.Percona) || undefined;
+/** Each option is absent unless it is needed, so clusters without these features keep their stored inputs. */
+const impliedOptionsOf = ({ backup, vendor, endpoint, regions }: GaleraClusterArgs) => ({
+  binaryLog: (backup !== undefined && backup.pointInTimeDays !== 0 && vendor !== GaleraVendor.Percona) || undefined,
+  hasEndpoint: endpoint && true,
+  spansRegions: regions && true,
+});
 
 /** Returns a connection string of `root` for each kind of client. */
 export const buildConnectionStrings = (endpoints: string[], password: string): ConnectionStrings =>

@@ -35,3 +35,4 @@ export { ExtraCommand, Persistence, RedisCluster, RedisVendor } from "./redis";
 export type { ClientCommandsArgs, RedisClusterArgs } from "./redis";
 export { VerticaCluster } from "./vertica";
 export type { VerticaClusterArgs, VerticaPackagesArgs } from "./vertica";
+export type { RegionArgs, RegionOutputs } from "./regions";

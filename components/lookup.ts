@@ -1,11 +1,12 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { LookupResult } from "../provider";
 import { currentRunKey } from "./runKey";
+import type { ClusterSpec } from "./spec";
 
 /** Calls the OpenStack plugin, unless a call with the same key was already made in this run. */
 export type CachedLookup = <T>(
   cacheKey: string,
-  invoke: (options: pulumi.InvokeOptions) => Promise<T>,
+  invoke: (options: pulumi.InvokeOptions, region: string | undefined) => Promise<T>,
 ) => Promise<LookupResult<T>>;
 
 /** Returns a lookup's result, or undefined if the lookup failed. A cloud's policy may forbid optional lookups. */
@@ -26,13 +27,19 @@ export const uniqueMatch = <T>(fact: T | "none" | "several" | undefined): T | un
  */
 const lookupCaches = new WeakMap<object, Map<string, Promise<unknown>>>();
 
-export function createCachedLookup(parent: pulumi.Resource): CachedLookup {
+/** Returns the lookup for a cluster, or for its part in one region. Every lookup in a lost region fails at once. */
+export function createCachedLookup({
+  component: parent,
+  region,
+}: { component: pulumi.Resource } & Pick<ClusterSpec, "region">): CachedLookup {
+  if (region?.isLost) return async () => ({ unasked: "the region is lost" });
   const run = parent.getProvider("openstack:index:provider") ?? currentRunKey(parent);
   const cache = lookupCaches.get(run) ?? new Map<string, Promise<unknown>>();
   lookupCaches.set(run, cache);
   return (cacheKey, invoke) => {
-    const result = cache.get(cacheKey) ?? invoke({ parent }).catch(classifyLookupError);
-    cache.set(cacheKey, result);
+    const key = `${region?.name ?? ""} ${cacheKey}`;
+    const result = cache.get(key) ?? invoke({ parent }, region?.name).catch(classifyLookupError);
+    cache.set(key, result);
     return result as ReturnType<typeof invoke>;
   };
 }

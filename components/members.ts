@@ -1,16 +1,14 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import type { PreviousStackState } from "../provider";
-import { Locality, type ClusterArgs, type VolumeArgs } from "./arguments";
+import type { CloudFacts, PreviousStackState, Requirements } from "../provider";
+import { Locality } from "./arguments";
 import { createEndpointPort } from "./endpoint";
 import { createSecurityGroup } from "./firewall";
 import { publicKeyOf } from "./keys";
-import { createCachedLookup, withoutDependencies } from "./lookup";
-import { resolveNetworkId, resolveSubnetId } from "./network";
-import { skipIfInputUndefined } from "./outputs";
+import { createMember, volumeArgsOf } from "./member";
 import { toServerGroupPolicies } from "./policies";
+import { activePlacesOf, regionalResource, regionSettingsOf, splitByRegion } from "./regions";
 import { registerRequirementChecks } from "./requirements";
-import { createServer, isReplaced, type ServerContext } from "./server";
 import type { ClusterSpec, ClusterResourceInputs, MemberPlacement } from "./spec";
 
 /**
@@ -22,50 +20,78 @@ export function createMembers(
   document: ClusterResourceInputs,
   previous: Promise<PreviousStackState>,
 ) {
-  const { name, component: parent, places, args } = spec;
-  const { flavor, image, network, availabilityZones, memberOverrides, locality = Locality.SoftAntiAffinity } = args;
-  const publicKey = publicKeyOf(name, args.access.privateKey);
-  const { size: volumeSize, type: volumeType } = args.volume;
-  const { subnet, rootVolume } = args;
-  const machines = { flavor, image, network, subnet, rootVolume, availabilityZones, locality, memberOverrides };
-  const servers = { ...machines, volumeSize, volumeType, ...volumeOverrides(places, args), publicKey };
-  const keyPairName = keyPairNameOf(name);
-  const grouped = membersByServerGroup(places);
-
+  const publicKey = publicKeyOf(spec.name, spec.args.access.privateKey);
+  const servers = { ...serverSettingsOf(spec), publicKey };
   const { requirements, facts } = registerRequirementChecks(spec, document, {
     servers,
-    grouped,
-    keyPairName,
+    grouped: membersByServerGroup(spec.places),
+    keyPairName: keyPairNameOf(spec.name),
     publicKey,
     before: previous,
   });
-  // Create nothing until the requirement checks have passed for the whole cluster.
-  const options = { parent, dependsOn: requirements };
-  const serverGroups = Object.keys(grouped).map((group) => createServerGroup(group, locality, options));
-  const { group: securityGroup, rules } = createSecurityGroup(spec, options);
-  const keyPair = new openstack.compute.Keypair(
-    name,
-    { name: keyPairName, publicKey },
-    { ...options, ignoreChanges: ["publicKey", "name"], deleteBeforeReplace: true },
+  const regions = splitByRegion(spec).map((part) => createInRegion(part, { requirements, facts, publicKey }));
+  const created = new Map(regions.flatMap(({ members }) => members.map((member) => [member.name, member] as const)));
+  const all = spec.places.map(({ name }) => created.get(name)!);
+  const active = activePlacesOf(spec).map(({ name }) => created.get(name)!);
+  const peerRules = regions.flatMap(({ firewall, members }) =>
+    active.filter((member) => !members.includes(member)).flatMap(firewall.admit),
   );
-  const endpointAddress = createEndpointPort(spec, securityGroup, options);
-  const shared = { args, parent, requirements, facts, options, securityGroup, keyPair, endpointAddress };
-
-  const created = places.map((place) => {
-    const serverGroup = serverGroups[Object.keys(grouped).indexOf(place.group)]!;
-    return createMember(place, { ...shared, serverGroup });
-  });
+  const lost = all.filter((member) => !active.includes(member)).map(({ name, address }) => [name, address] as const);
   return {
-    members: created.map(({ place: _, resources: __, ...member }) => member),
-    resources: created.map(({ name: member, resources }) => ({ name: member, resources })),
-    placed: Object.fromEntries(created.map(({ name: member, place }) => [member, place])),
+    members: active.map(({ place: _, resources: __, ...member }) => member),
+    lostAddresses: lost.length === 0 ? undefined : Object.fromEntries(lost),
+    resources: all.map(({ name, resources }) => ({ name, resources })),
+    placed: Object.fromEntries(active.map(({ name, place }) => [name, place])),
     servers,
     flavors: facts.then((found) => found.flavors),
-    rules,
-    endpointAddress,
-    serverGroupIds: serverGroups.map(({ id }) => id),
-    securityGroupId: securityGroup.id,
+    rules: Promise.all(regions.map(({ firewall }) => firewall.rules)).then((lists) => [...lists.flat(), ...peerRules]),
+    endpointAddress: regions[0]!.endpointAddress,
+    serverGroupIds: regions.flatMap(({ serverGroups }) => serverGroups.map(({ id }) => id)),
+    securityGroupId: regions[0]!.firewall.group.id,
+    regions: spec.args.regions && Object.fromEntries(regions.map(({ name, summary }) => [name!, summary] as const)),
   };
+}
+
+/** Returns the requested settings of the servers and volumes, for the provider. */
+function serverSettingsOf(spec: ClusterSpec) {
+  const { flavor, image, network, subnet, rootVolume, availabilityZones, memberOverrides } = spec.args;
+  const { locality = Locality.SoftAntiAffinity, volume } = spec.args;
+  const machines = { flavor, image, network, subnet, rootVolume, availabilityZones, locality, memberOverrides };
+  const volumes = { volumeSize: volume.size, volumeType: volume.type, ...volumeOverrides(spec) };
+  return { ...machines, ...volumes, ...regionSettingsOf(spec) };
+}
+
+/** The results of the requirement checks and the key that all regions share. */
+interface SharedInputs {
+  requirements: Requirements;
+  facts: Promise<CloudFacts>;
+  publicKey: pulumi.Output<string>;
+}
+
+/** Registers the members in one region, and the resources that they share. */
+function createInRegion(spec: ClusterSpec, { requirements, facts: allFacts, publicKey }: SharedInputs) {
+  const { name, component: parent, places, args, region } = spec;
+  // Create nothing until the requirement checks have passed for the whole cluster.
+  const options = { parent, dependsOn: requirements };
+  const groups = Object.keys(membersByServerGroup(places));
+  const serverGroups = groups.map((group) => createServerGroup(spec, group, options));
+  const firewall = createSecurityGroup(spec, options);
+  const keyPairOptions = { ...options, ignoreChanges: ["publicKey", "name"], deleteBeforeReplace: true };
+  const [keyPairName, regionalOptions] = regionalResource(spec, name, keyPairOptions);
+  const keyPair = new openstack.compute.Keypair(
+    keyPairName,
+    { name: keyPairNameOf(name), publicKey, region: region?.name },
+    regionalOptions,
+  );
+  const securityGroup = firewall.group;
+  const endpointAddress = createEndpointPort(spec, securityGroup, options);
+  const facts = allFacts.then((found) => (region ? found.regions![region.name]! : found));
+  const shared = { args, region, parent, requirements, facts, options, securityGroup, keyPair, endpointAddress };
+  const members = places.map((place) =>
+    createMember(place, { ...shared, serverGroup: serverGroups[groups.indexOf(place.group)]! }),
+  );
+  const summary = { members: places.map((place) => place.name), securityGroupId: securityGroup.id };
+  return { name: region?.name, members, firewall, serverGroups, endpointAddress, summary };
 }
 
 /**
@@ -75,21 +101,16 @@ export function createMembers(
 const keyPairNameOf = (cluster: string): string =>
   `${pulumi.getProject()}-${pulumi.getStack()}-${cluster}`.replace(/[^\w-]/g, "-");
 
-/** Returns a member's volume arguments, with its overrides applied. */
-const volumeArgsOf = ({ volume: overrides }: MemberPlacement, { volume }: ClusterArgs): VolumeArgs => ({
-  size: overrides?.size ?? volume.size,
-  type: overrides?.type ?? volume.type,
-  keep: volume.keep,
-});
-
 /** Returns the volume settings of the members that override the `volume` argument. A size of 0 means no volume. */
-function volumeOverrides(places: MemberPlacement[], args: ClusterArgs): { volumes?: object } {
-  const overrides = places
-    .filter((place) => place.hasNoVolume ?? place.volume)
-    .map((place) => {
-      const { size, type } = volumeArgsOf(place, args);
-      return [place.name, place.hasNoVolume ? { size: 0 } : { size, type }] as const;
-    });
+function volumeOverrides(spec: ClusterSpec): { volumes?: object } {
+  const overrides = splitByRegion(spec).flatMap(({ places, args }) =>
+    places
+      .filter((place) => place.hasNoVolume ?? place.volume)
+      .map((place) => {
+        const { size, type } = volumeArgsOf(place, args);
+        return [place.name, place.hasNoVolume ? { size: 0 } : { size, type }] as const;
+      }),
+  );
   return overrides.length === 0 ? {} : { volumes: Object.fromEntries(overrides) };
 }
 
@@ -99,121 +120,12 @@ function membersByServerGroup(places: MemberPlacement[]): Record<string, string[
   return Object.fromEntries(places.map(({ group }) => [group, membersOf(group)]));
 }
 
-const createServerGroup = (name: string, locality: Locality, options: pulumi.CustomResourceOptions) =>
-  new openstack.compute.ServerGroup(
-    name,
-    { name, policies: toServerGroupPolicies(locality) },
-    { ...options, ignoreChanges: ["policies"] },
-  );
-
-/** The arguments and shared resources that are needed to create a member. */
-interface MemberContext extends ServerContext {
-  /** Resource options that make a resource wait for the cluster's requirement checks. */
-  options: pulumi.CustomResourceOptions;
-  securityGroup: openstack.networking.SecGroup;
-  endpointAddress: pulumi.Output<string> | undefined;
-}
-
-/** Registers the ports, the volume and the server of one member. */
-function createMember(place: MemberPlacement, context: MemberContext) {
-  const { name, zoneIndex, hasNoVolume } = place;
-  const { args, parent } = context;
-  const { availabilityZones } = args;
-  const zone = args.memberOverrides?.[name]?.zone ?? availabilityZones?.[zoneIndex % availabilityZones.length];
-  const ports = createPorts(name, context);
-  const volume = hasNoVolume ? undefined : createVolume(place, context);
-  const server = createServer(name, context, { zone: withoutDependencies(zone), ports, volume });
-  const attachment = volume && attachVolume(name, server, volume, parent);
-  const rootDisk = compareRootDisk(args, server);
-  return {
-    name,
-    resources: [server, volume, attachment].filter((resource) => resource !== undefined),
-    address: ports[0]!.allFixedIps.apply(
-      skipIfInputUndefined((addresses) => addresses.find((address) => !address.includes(":"))!),
-    ),
-    server: server.id,
-    // Read the id from the attachment rather than the volume, so that the cluster waits until the disk is attached.
-    volume: attachment?.volumeId ?? "",
-    place: {
-      asked: { zone, volumeType: volumeArgsOf(place, args).type, ...rootDisk.asked },
-      has: { zone: server.availabilityZone, volumeType: volume?.volumeType, ...rootDisk.has },
-    },
-  };
-}
-
-/** Returns a server's root disk as requested and as created, so that the preview can report a difference. */
-function compareRootDisk({ rootVolume }: ClusterArgs, server: openstack.compute.Instance) {
-  if (rootVolume === undefined) return {};
-  const device = server.blockDevices.apply((devices) => devices?.[0]);
-  return {
-    asked: { rootDisk: "volume", rootVolumeSize: rootVolume.size, rootVolumeType: rootVolume.type },
-    has: {
-      rootDisk: device.apply((root) => (root ? "volume" : "local")),
-      rootVolumeSize: device.apply((root) => root?.volumeSize),
-      rootVolumeType: device.apply((root) => root && (root.volumeType || "default")),
-    },
-  };
-}
-
-/**
- * Registers the attachment of a volume to a server. Pulumi never deletes the attachment, because that would detach the
- * disk from a running database. Instead, the server is stopped and deleted, and Nova removes the attachment with it.
- *
- * This needs `retainOnDelete`, because `deletedWith` has no effect when the engine replaces the server.
- */
-const attachVolume = (
-  name: string,
-  server: pulumi.CustomResource,
-  volume: pulumi.CustomResource,
-  parent: pulumi.Resource,
-) =>
-  new openstack.compute.VolumeAttach(
-    name,
-    { instanceId: server.id, volumeId: volume.id },
-    { parent, deleteBeforeReplace: true, retainOnDelete: true },
-  );
-
-/** Registers a member's ports: one on the cluster's network, and one on each additional network. */
-function createPorts(name: string, { args, parent, options, securityGroup, endpointAddress }: MemberContext) {
-  const lookup = createCachedLookup(parent);
-  const createPort = (network: pulumi.Input<string>, portName: string, subnetId?: Promise<string>) =>
-    new openstack.networking.Port(
-      portName,
-      {
-        name: portName,
-        networkId: resolveNetworkId(network, lookup),
-        fixedIps: subnetId && [{ subnetId }],
-        securityGroupIds: [securityGroup.id],
-        allowedAddressPairs: endpointAddress && portName === name ? [{ ipAddress: endpointAddress }] : undefined,
-        adminStateUp: true,
-        tags: args.tags,
-      },
-      // A member keeps its address for life.
-      { ...options, ignoreChanges: ["networkId", "fixedIps"] },
-    );
-  const { networks = [] } = args.memberOverrides?.[name] ?? {};
-  return [
-    createPort(args.network, name, args.subnet === undefined ? undefined : resolveSubnetId(args, lookup)),
-    ...networks.map((network, index) => createPort(network, `${name}-nic-${index + 2}`)),
-  ];
-}
-
-/**
- * Registers a member's volume. A change of volume type is ignored unless the member is listed in `replace`, because the
- * OpenStack plugin would apply it while the database is running. Version 5.x would retype the volume, and earlier
- * versions would delete it.
- */
-function createVolume(place: MemberPlacement, { args, options }: MemberContext) {
-  const { name } = place;
-  const { size, type, keep = true } = volumeArgsOf(place, args);
-  return new openstack.blockstorage.Volume(
-    name,
-    { name, size, volumeType: withoutDependencies(type), enableOnlineResize: true, metadata: args.metadata },
-    {
-      ...options,
-      retainOnDelete: keep,
-      deleteBeforeReplace: false,
-      ...(isReplaced(name, args) ? { replaceOnChanges: ["volumeType"] } : { ignoreChanges: ["volumeType"] }),
-    },
+function createServerGroup(spec: ClusterSpec, name: string, options: pulumi.CustomResourceOptions) {
+  const policies = toServerGroupPolicies(spec.args.locality ?? Locality.SoftAntiAffinity);
+  const [resourceName, regionalOptions] = regionalResource(spec, name, { ...options, ignoreChanges: ["policies"] });
+  return new openstack.compute.ServerGroup(
+    resourceName,
+    { name, policies, region: spec.region?.name },
+    regionalOptions,
   );
 }

@@ -3,6 +3,7 @@ import { mongoDbUrlOf, type UserWithUrl } from "./accounts";
 import { withInheritedAliases } from "./aliases";
 import { withDynamicProvider } from "./dynamicProvider";
 import { Unsafe, type ClusterArgs, type MemberOverrideArgs } from "./arguments";
+import type { RegionOutputs } from "./regions";
 import { createCluster, markCommonArgsAsSecret } from "./cluster";
 import type { RecoveryArgs } from "./galera";
 import { permanentClusterNameOf } from "./name";
@@ -210,6 +211,8 @@ export class MongoDbCluster extends pulumi.ComponentResource {
   declare readonly warnings: pulumi.Output<string[]>;
   /** Availability zone of each member's server, by member name. */
   declare readonly zones: pulumi.Output<Record<string, string>>;
+  /** The members and the security group in each region, by region name. Undefined without the argument `regions`. */
+  declare readonly regions: pulumi.Output<Record<string, RegionOutputs> | undefined>;
   /** Cinder type of each member's volume, by member name. Routers have no volume. */
   declare readonly volumeTypes: pulumi.Output<Record<string, string>>;
   /** The cluster as a Mermaid diagram. */

@@ -53,17 +53,17 @@ async function lookUpIpVersions(
 }
 
 const lookUpNetwork = (network: string, lookup: CachedLookup, attempt = 0) =>
-  lookup(`network ${network} ${attempt}`, async (options) => {
+  lookup(`network ${network} ${attempt}`, async (options, region) => {
     // In a preview, all fields are undefined while the OpenStack provider's own configuration is unknown.
     const found: Partial<openstack.networking.GetNetworkResult> = await networking.getNetwork(
-      isUuid(network) ? { networkId: network } : { name: network },
+      isUuid(network) ? { networkId: network, region } : { name: network, region },
       options,
     );
     const { id, subnets } = found;
     // A project may use a network without permission to read its subnets. Assume IPv4, and let the cloud report any
     // problem.
     const ipVersionOf = async (subnetId: string) =>
-      networking.getSubnet({ subnetId }, options).then(
+      networking.getSubnet({ subnetId, region }, options).then(
         ({ ipVersion }) => ipVersion,
         () => 4,
       );
@@ -98,9 +98,12 @@ async function lookUpSubnet(args: ClusterArgs, lookup: CachedLookup): Promise<Lo
   const networkId = await resolveNetworkId(args.network, lookup);
   if (networkId === unknownValue) return undefined;
   return ignoreFailure(
-    lookup(`subnet ${networkId} ${subnet}`, async (options) => {
+    lookup(`subnet ${networkId} ${subnet}`, async (options, region) => {
       const query = isUuid(subnet) ? { subnetId: subnet } : { name: subnet, networkId };
-      const found: Partial<openstack.networking.GetSubnetResult> = await networking.getSubnet(query, options);
+      const found: Partial<openstack.networking.GetSubnetResult> = await networking.getSubnet(
+        { ...query, region },
+        options,
+      );
       const { id, cidr = "", ipVersion = 4 } = found;
       return id ? { id, cidr, ipVersion, isInNetwork: found.networkId === networkId } : undefined;
     }),

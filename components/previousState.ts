@@ -3,6 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { PreviousStackState } from "../provider";
 import { aliasUrnsOf } from "./aliases";
 import { currentRunKey } from "./runKey";
+import type { ClusterSpec } from "./spec";
 
 /** The fields of a resource in Pulumi's state that this module reads. */
 interface StoredResource {
@@ -10,6 +11,7 @@ interface StoredResource {
   /** The resource's outputs. Servers and volumes have `id`. Most other fields belong to clusters. */
   outputs: {
     id?: string;
+    region?: string;
     owner?: { cluster: string };
     resource?: string;
     /** The cluster's members, including those that are still being removed. */
@@ -28,6 +30,7 @@ const clusterType = "pulumi-nodejs:dynamic/datastores:Cluster";
 const journalType = "pulumi-nodejs:dynamic/datastores:Journal";
 const attachmentType = "openstack:compute/volumeAttach:VolumeAttach";
 const serverType = "openstack:compute/instance:Instance";
+const ruleType = "openstack:networking/secGroupRule:SecGroupRule";
 const volumeType = "openstack:blockstorage/volume:Volume";
 
 /**
@@ -60,6 +63,14 @@ export async function readPreviousCluster(
   };
 }
 
+/** Returns the resource names of the security group rules that the previous state has in one region of a cluster. */
+export async function readStoredRuleNames({ component, name, region }: ClusterSpec): Promise<string[]> {
+  return Object.entries((await previousStateOf(component)) ?? {})
+    .filter(([, { type, outputs }]) => type === ruleType && outputs.region === region?.name)
+    .map(([urn]) => nameInUrn(urn))
+    .filter((rule) => rule.startsWith(`${name}@`));
+}
+
 /**
  * Finds the outputs of a cluster's `Journal` resource in the state. If the cluster has no journal, returns the members
  * whose volumes are attached. Those are then the only hint that an interrupted run may have added members.
@@ -81,7 +92,7 @@ function findJournal(
 function findMachines(
   state: StackState,
   cluster: StoredResource["outputs"] = {},
-): Pick<PreviousStackState, "servers" | "volumes" | "volumeBacked" | "lost"> {
+): Pick<PreviousStackState, "servers" | "volumes" | "volumeBacked" | "lost" | "regions"> {
   const ids = new Set(cluster.known?.flatMap(({ server, volume }) => [server, volume]));
   const clusterResources = Object.entries(state).filter(
     ([, { outputs }]) => outputs.id !== undefined && ids.has(outputs.id),
@@ -94,7 +105,11 @@ function findMachines(
     Object.entries(state).flatMap(([urn, { type }]) => (type === serverType ? nameInUrn(urn) : [])),
   );
   const lost = cluster.known?.map(({ name }) => name).filter((name) => !names.has(name)) ?? [];
+  const regions = clusterResources.flatMap(([urn, { outputs }]) =>
+    outputs.region ? [[nameInUrn(urn), outputs.region]] : [],
+  );
   return {
+    ...(regions.length > 0 && { regions: Object.fromEntries(regions) as Record<string, string> }),
     ...(volumeBacked.length > 0 && { volumeBacked }),
     ...(lost.length > 0 && { lost }),
     servers: Object.fromEntries(ofType(serverType).map(([urn, { outputs }]) => [outputs.id!, nameInUrn(urn)])),

@@ -1,6 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { Requirements, type CloudFacts, type PreviousStackState } from "../provider";
 import { lookUpCloudResources } from "./cloud";
+import { activePlacesOf } from "./regions";
 import type { ClusterSpec, ClusterResourceInputs } from "./spec";
 
 /** The desired servers of a cluster, and the resources that they share. */
@@ -27,8 +28,9 @@ export function registerRequirementChecks(
   const { name, component: parent, places, args, deferredChecks } = spec;
   const { servers, grouped, keyPairName, publicKey, before: previous } = planned;
   const members = places.map((place) => place.name);
+  const active = activePlacesOf(spec).map((place) => place.name);
   const replace = args.replace?.length ? args.replace : undefined;
-  const facts = lookUpCloudResources(spec, { members, replace, servers, keyPairName, before: previous });
+  const facts = lookUpCloudResources(spec, { members: active, replace, servers, keyPairName, before: previous });
   const requirements = new Requirements(
     name,
     {

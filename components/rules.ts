@@ -116,6 +116,7 @@ const commonSchemas = {
       zone: orUnresolved(nonEmptyString("the name of an availability zone")).optional(),
       networks: inputList("the name or id of a network").optional(),
       flavor: orUnresolved(nonEmptyString("the name or id of a flavor")).optional(),
+      region: nonEmptyString("the name of a region").optional(),
     }),
   ).optional(),
   without: stringList("a member's name").optional(),
@@ -172,6 +173,27 @@ const commonSchemas = {
   systemUpgradeTrigger: orUnresolved(nonEmptyString("a string, such as today's date")).optional(),
 };
 
+const regionName = must("the name of a region, of at most 48 letters, digits and the characters - _ .");
+const regions = z
+  .array(
+    strictObject({
+      name: z.string(regionName).regex(/^[\w.-]{1,48}$/, regionName),
+      network: commonSchemas.network.optional(),
+      subnet: commonSchemas.subnet,
+      flavor: commonSchemas.flavor.optional(),
+      image: commonSchemas.image.optional(),
+      volumeType: volume.type,
+      availabilityZones: commonSchemas.availabilityZones,
+      lost: flag.optional(),
+      acceptDataLoss: flag.optional(),
+    }),
+    must("a list of regions"),
+  )
+  .min(1, { error: "must list at least one region, or be omitted" })
+  .refine((list) => new Set(list.map(({ name }) => name)).size === list.length, {
+    error: "cannot list the same region twice",
+  });
+
 /** Schemas of the type-specific arguments that are validated here rather than by the provider. */
 const typeSpecificSchemas: Partial<Record<string, z.ZodType>> = {
   flavors: strictObject({ config: commonSchemas.flavor.optional(), router: commonSchemas.flavor.optional() }),
@@ -222,6 +244,7 @@ export function validateEachArgument(
   const schema = strictObject({
     ...Object.fromEntries(size.map((key) => [key.split(".").at(-1)!, sizeSchemas[key]])),
     ...commonSchemas,
+    regions: regions.optional(),
     ...Object.fromEntries(
       ownArguments.map((argument) => [argument, (typeSpecificSchemas[argument] ?? z.unknown()).optional()]),
     ),
@@ -238,6 +261,7 @@ export function validateEachArgument(
     ...Object.entries(commonSchemas)
       .filter(([argument]) => !["access", "backup", "restoreFrom", "users", "modules"].includes(argument))
       .map(([argument, rule]) => [[argument], rule] as [string[], z.ZodType]),
+    [["regions"], regions.optional()],
     // The private key is validated when it is decrypted.
     ...Object.entries(access.shape)
       .filter(([argument]) => argument !== "privateKey")

@@ -4,9 +4,11 @@ import type { CloudFacts, Requirements } from "../provider";
 import type { ClusterArgs } from "./arguments";
 import { bootPropertiesOf } from "./boot";
 import { resolveInputIfKnown } from "./lookup";
+import { optionsInRegion } from "./regions";
+import type { ClusterSpec } from "./spec";
 
 /** The arguments and shared resources that are needed to create a server. */
-export interface ServerContext {
+export interface ServerContext extends Pick<ClusterSpec, "region"> {
   args: ClusterArgs;
   parent: pulumi.Resource;
   requirements: Requirements;
@@ -40,6 +42,7 @@ export function createServer(
     name,
     {
       name,
+      region: context.region?.name,
       ...bootPropertiesOf(name, args, facts),
       keyPair: keyPair.name,
       networks: ports.map(({ id }) => ({ port: id })),
@@ -49,14 +52,14 @@ export function createServer(
       tags: args.tags,
       ...(isReplaced(name, args) ? replacementProperties(name, context) : { metadata: args.metadata }),
     },
-    {
+    optionsInRegion(context, {
       parent,
       // Delete the server before its volume, because the OpenStack provider detaches a volume in order to delete it.
       dependsOn: volume ? [volume] : [],
       deleteBeforeReplace: true,
       ignoreChanges: ignoredServerProperties,
       replaceOnChanges: isReplaced(name, args) ? ["vendorOptions"] : [],
-    },
+    }),
   );
 }
 

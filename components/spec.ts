@@ -7,7 +7,7 @@ import type { EndpointArgs } from "./endpoint";
 export interface MemberPlacement {
   name: string;
   /**
-   * The index that assigns the member to an availability zone, round-robin. It is derived from the member's name rather
+   * The index that assigns the member to a region and a zone, round-robin. It is derived from the member's name rather
    * than its position in the list, so removing a member never moves another one to a different zone.
    */
   zoneIndex: number;
@@ -58,4 +58,6 @@ export interface ClusterDeclaration {
 /** A cluster's declaration after `createCluster` has resolved its `access` argument. */
 export interface ClusterSpec extends ClusterDeclaration {
   args: Omit<CommonArgs, "access"> & { access: ResolvedAccess };
+  /** Set if this specification describes only the part of a cluster that is in one of its `regions`. */
+  region?: { name: string; isFirst: boolean; isLost: boolean };
 }

@@ -1,5 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
 import { accessErrors, validateKnownKeys } from "./access";
+import { regionErrors } from "./regionRules";
 import { isOutputOrPromise, validateEachArgument, throwIfErrors, type ClusterSizeArgumentName } from "./rules";
 import type { CommonArgs } from "./spec";
 
@@ -41,7 +42,12 @@ export function validateClusterArguments<KindArgs extends Args>(
   // Member names are derived from the cluster's name, so check them only if that name is valid.
   if (invalid.length === 0)
     invalid.push(...memberReferenceErrors(kind.membersOf(cluster, args), kind.namingOf(cluster), args));
-  throwIfErrors(cluster, [...kind.combinationErrors(args, cluster), ...accessErrors(args.access), ...invalid]);
+  throwIfErrors(cluster, [
+    ...kind.combinationErrors(args, cluster),
+    ...regionErrors(args),
+    ...accessErrors(args.access),
+    ...invalid,
+  ]);
   validateKnownKeys(cluster, args.access);
   return deferredChecks;
 }

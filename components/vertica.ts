@@ -216,11 +216,17 @@ const validation: ClusterValidation<ValidatedArgs> = {
     "recovery",
   ],
   combinationErrors: (args, cluster) => [
+    ...regionErrors(args),
     ...kSafetyErrors(args),
     ...packageAndLicenseErrors(args),
     ...configurationErrors(args, cluster),
   ],
 };
+
+const regionErrors = ({ regions }: { regions?: unknown }): string[] =>
+  regions === undefined
+    ? []
+    : ["regions cannot be used with Vertica, because its nodes must share one low-latency network. Remove it"];
 
 /**
  * Returns an error if there are too few members for the K-safety. A K-safety of 0 is an error too, unless `allowUnsafe`

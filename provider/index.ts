@@ -65,6 +65,8 @@ export interface CloudFacts {
   quotas: Record<string, { limit: number; used?: number } | undefined>;
   /** The name of the Nova key pair that the cluster would create. Set only if that name is already taken. */
   keyPair?: string;
+  /** The data of each region, if the cluster has `regions`. The other fields then hold only the flavors. */
+  regions?: Record<string, CloudFacts>;
 }
 
 /** The result of looking up a name: the resource, no match, several matches, or the reason why the lookup failed. */
@@ -90,6 +92,8 @@ export interface PreviousStackState {
   servers: Record<string, string>;
   /** The IDs of the cluster's volumes in the stack. */
   volumes: string[];
+  /** The region of each member's server and volume. */
+  regions?: Record<string, string>;
   /** The members whose servers boot from a volume. */
   volumeBacked?: string[];
   /** The members whose servers were deleted outside Pulumi, according to a refresh. */
@@ -150,6 +154,7 @@ export interface ClusterArgs {
     address: pulumi.Input<string>;
     server: pulumi.Input<string>;
     volume: pulumi.Input<string>;
+    region?: string;
   }[];
   options: pulumi.Inputs;
   /** Each member's requested and actual zone and volume type. Checked, but not stored. */
@@ -186,6 +191,8 @@ export interface ClusterArgs {
   dropDatabases?: string[];
   endpoint?: pulumi.Inputs;
   endpointAddress?: pulumi.Input<string>;
+  regions?: pulumi.Inputs;
+  lostAddresses?: pulumi.Inputs;
   metrics?: true;
   repairs?: true;
   modules?: pulumi.Inputs;

@@ -7,10 +7,12 @@ import type { AddOnSupport, MemberAddOn } from "./support";
 
 /** Returns the features that a datastore can install on its members. */
 export const memberAddOnsOf = ({
+  regions,
   endpoint,
   repairs,
   metrics,
 }: AddOnSupport<unknown>): Record<MemberAddOnName, MemberAddOn | undefined> => ({
+  regions,
   modules: modulesAddOn,
   endpoint,
   repairs,

@@ -52,6 +52,7 @@ const settingsOf = (args: Arguments & { authorities?: string[] }, member: string
   endpoint: [args.endpoint, args.endpointAddress, memberNamesOf(args)],
   repairs: [args.authorities, memberNamesOf(args)],
   metrics: memberNamesOf(args),
+  regions: [args.authorities, Object.keys(args.lostAddresses ?? {}).sort()],
 });
 
 const accountArgumentsOf = ({ databases = {}, users = {}, dropDatabases = [] }: AddOnInputs) => ({

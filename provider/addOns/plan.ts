@@ -9,6 +9,7 @@ export type AccountAction = "create-databases" | "set-users" | "drop-users" | "d
 
 /** The steps that install and that remove each feature. */
 export const memberAddOnActions = {
+  regions: { apply: "configure-fence", remove: "remove-fence" },
   modules: { apply: "apply-modules", remove: "remove-modules" },
   endpoint: { apply: "configure-endpoint", remove: "remove-endpoint" },
   repairs: { apply: "schedule-repairs", remove: "unschedule-repairs" },

@@ -9,7 +9,7 @@ export interface AccountChanges {
 }
 
 /** The features that are installed on members, in the order of their steps. */
-export const memberAddOnNames = ["modules", "endpoint", "repairs", "metrics"] as const;
+export const memberAddOnNames = ["regions", "modules", "endpoint", "repairs", "metrics"] as const;
 export type MemberAddOnName = (typeof memberAddOnNames)[number];
 
 /** The work that the optional features need on a member. A field is absent if its feature needs none. */

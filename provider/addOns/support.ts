@@ -22,4 +22,6 @@ export interface AddOnSupport<Options> {
   metrics: MetricsSupport<Options>;
   endpoint?: MemberAddOn<Options>;
   repairs?: MemberAddOn<Options>;
+  /** The fence of a cluster with `regions`. It is the same for all datastores, so `withAddOns` provides it. */
+  regions?: MemberAddOn<Options>;
 }

@@ -64,10 +64,12 @@ function groupBy(members: string[], key: (member: string) => string | undefined)
 /** Returns the host and zone of each member's server, by member name. The value is undefined if the lookup fails. */
 export const readPlacements = async (
   members: Member[],
-  readPlacement: (server: string) => Promise<ServerPlacement | undefined>,
+  readPlacement: (server: string, region?: string) => Promise<ServerPlacement | undefined>,
 ): Promise<Record<string, ServerPlacement | undefined>> =>
   Object.fromEntries(
     await Promise.all(
-      members.map(async ({ name, server }) => [name, await readPlacement(server).catch(() => undefined)] as const),
+      members.map(
+        async ({ name, server, region }) => [name, await readPlacement(server, region).catch(() => undefined)] as const,
+      ),
     ),
   );

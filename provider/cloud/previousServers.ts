@@ -1,4 +1,4 @@
-import type { NovaClient } from "./nova";
+import type { NovaAccess } from "./access";
 import { errorMessage, Refused } from "../errors";
 import { missingCredentialsAdvice } from "./serverUpdater";
 import { CloudFailed } from "./openstack";
@@ -11,7 +11,7 @@ import type { Member } from "../planning/spec";
  */
 export async function refuseIfPreviousServersExist(
   { members, known = [] }: { members: Member[]; known?: Member[] },
-  cloud: () => Promise<NovaClient | undefined>,
+  cloud: NovaAccess,
 ): Promise<void> {
   const isReused = (previous: Member) =>
     members.some(
@@ -30,11 +30,8 @@ export async function refuseIfPreviousServersExist(
 }
 
 /** Returns the reason why a previous server may still exist, or undefined if Nova confirms that it is gone. */
-async function checkServerGone(
-  { name, server }: Member,
-  cloud: () => Promise<NovaClient | undefined>,
-): Promise<string | undefined> {
-  const nova = await cloud().catch(() => undefined);
+async function checkServerGone({ name, server, region }: Member, cloud: NovaAccess): Promise<string | undefined> {
+  const nova = await cloud(region).catch(() => undefined);
   if (!nova) return `cannot look up the server ${server} of ${name}: ${missingCredentialsAdvice}`;
   return nova.server(server).then(
     ({ status }) => `the server ${server} of ${name} still exists (${status})`,

@@ -15,8 +15,8 @@ export interface ImageChange {
    * unknown here.
    */
   stored: StoredServerImages;
-  /** The image that the program requests. */
-  wanted?: string;
+  /** Returns the image that the program requests for a member. */
+  wanted?: (member: string) => string | undefined;
 }
 
 /**
@@ -57,13 +57,14 @@ export async function hostKeysAfterRebuild(
 async function imageProvesRebuild(
   member: Member,
   recorded: string,
-  { stored, wanted }: ImageChange,
+  { stored, wanted: desiredImageOf }: ImageChange,
   hasImage: (name: string | undefined) => Promise<boolean>,
 ): Promise<boolean> {
+  const wanted = desiredImageOf?.(member.name);
   const storedImage = storedFlavorsAndImages([member], stored).images[member.name];
   // A run that failed during a rebuild has stored the image that it requested.
   if (storedImage === unknownFlavorOrImageMarker)
-    return (await hasImage(requestedImageOf(stored.servers))) || hasImage(wanted);
+    return (await hasImage(requestedImageOf(stored.servers, member.name))) || hasImage(wanted);
   // A killed run has stored nothing, so any change of image is attributed to it.
   return recorded === unknownFlavorOrImageMarker ? !(await hasImage(storedImage)) : hasImage(wanted);
 }

@@ -1,7 +1,9 @@
+import type { NovaAccess } from "./access";
 import { FlavorLookupError, isSameFlavor, type FlavorDetails } from "./flavors";
 import { isServerIdle, type NovaClient } from "./nova";
 import { errorMessage, Refused } from "../errors";
 import { waitUntil } from "../waiting";
+import { requestedRegionOf } from "../document/regions";
 import { requestedFlavorOf, requestedImageOf, unknownFlavorOrImageMarker } from "../document/servers";
 import type { PendingServerChanges, Member } from "../planning/spec";
 
@@ -47,7 +49,7 @@ export function storedFlavorsAndImages(members: Member[], olds?: PreviousState):
   return {
     ...(notRebuildable?.length && { notRebuildable }),
     flavors: collect((name) => olds!.flavors?.[name] ?? requestedFlavorOf(olds!.servers, name)),
-    images: collect((name) => olds!.images?.[name] ?? requestedImageOf(olds!.servers)),
+    images: collect((name) => olds!.images?.[name] ?? requestedImageOf(olds!.servers, name)),
   };
 }
 
@@ -70,7 +72,7 @@ export function findPendingServerChanges(
   return {
     resize: pending(given.flavors, (name) => requestedFlavorOf(servers, name)),
     rebuild: pending(given.images, (name) =>
-      given.notRebuildable?.includes(name) ? undefined : requestedImageOf(servers),
+      given.notRebuildable?.includes(name) ? undefined : requestedImageOf(servers, name),
     ),
   };
 }
@@ -115,7 +117,7 @@ export class ServerUpdater {
     private readonly members: Member[],
     private readonly servers: Record<string, unknown>,
     readonly given: AppliedFlavorsAndImages,
-    private readonly cloud: () => Promise<NovaClient | undefined>,
+    private readonly cloud: NovaAccess,
   ) {}
 
   /**
@@ -128,7 +130,7 @@ export class ServerUpdater {
   async pending(unreached: string[] = []): Promise<PendingServerChanges> {
     const [resize, rebuild] = await Promise.all([
       this.differences("flavors", (name) => requestedFlavorOf(this.servers, name), hasFlavor),
-      this.differences("images", () => requestedImageOf(this.servers), hasImage, unreached),
+      this.differences("images", (name) => requestedImageOf(this.servers, name), hasImage, unreached),
     ]);
     return { resize, rebuild: await this.omitImpossibleRebuilds(rebuild) };
   }
@@ -183,7 +185,7 @@ export class ServerUpdater {
 
   /** Rebuilds a server with the desired image. Returns the new host keys that its console shows. */
   async rebuild(member: Member, log: (line: string) => void): Promise<string[]> {
-    const image = requestedImageOf(this.servers)!;
+    const image = requestedImageOf(this.servers, member.name)!;
     const { name, server } = member;
     const nova = await this.nova(name);
     const before = await nova.hostKeys(server);
@@ -238,21 +240,22 @@ export class ServerUpdater {
   }
 
   /**
-   * Puts the desired SSH public key into the members' shared Nova key pair. This affects only servers that are created
-   * or rebuilt from now on.
+   * Puts the desired SSH public key into the Nova key pair that the members in each region share. This affects only
+   * servers that are created or rebuilt from now on.
    */
-  async updateKeyPairs(members: Pick<Member, "name" | "server">[] = this.members): Promise<void> {
+  async updateKeyPairs(members: Pick<Member, "name" | "server" | "region">[] = this.members): Promise<void> {
     const { publicKey } = this.servers;
-    const nova = await this.nova(members.map(({ name }) => name).join(", "));
-    const keyPairs = new Set(
-      (await Promise.all(members.map(({ server }) => nova.server(server)))).map(({ keyPair }) => keyPair),
-    );
-    for (const keyPair of keyPairs)
-      if (typeof publicKey === "string" && keyPair !== undefined) await nova.setKeyPair(keyPair, publicKey);
+    for (const region of new Set(members.map((member) => member.region))) {
+      const local = members.filter((member) => member.region === region);
+      const nova = await this.nova(local.map(({ name }) => name).join(", "), region);
+      const details = await Promise.all(local.map(({ server }) => nova.server(server)));
+      for (const keyPair of new Set(details.map((server) => server.keyPair)))
+        if (typeof publicKey === "string" && keyPair !== undefined) await nova.setKeyPair(keyPair, publicKey);
+    }
   }
 
-  private async nova(name: string): Promise<NovaClient> {
-    const cloud = await this.cloud();
+  private async nova(name: string, region = requestedRegionOf(this.servers, name)): Promise<NovaClient> {
+    const cloud = await this.cloud(region);
     if (!cloud)
       throw new Refused(
         "cannot change a server's flavor, image or key without access to Nova",

@@ -6,7 +6,7 @@ type Arguments<Options> = Omit<ClusterSpec<Options | undefined>, "owner" | "volu
 
 /** Builds a planner's desired state from a cluster's arguments and the pending changes of its servers. */
 export function buildDesiredState<Options>(
-  { members, options, forget, authorities, recovery, rollout, state, backups, addOns }: Arguments<Options>,
+  { members, options, forget, authorities, recovery, rollout, state, backups, addOns, lost }: Arguments<Options>,
   servers: Pick<DesiredClusterState, "pending" | "replace"> = {},
 ): DesiredClusterState<Options> {
   return {
@@ -19,6 +19,7 @@ export function buildDesiredState<Options>(
     state,
     backups,
     addOns,
+    lost,
     maxUnavailable: rollout?.maxUnavailable,
     canary: rollout?.canary,
     ...servers,

@@ -1,10 +1,12 @@
 import { accountHandlers, setUsersBeforeStart } from "../addOns/accounts/handlers";
 import { accountEditorsOf } from "../addOns/accounts/support";
 import { startInstallingAddOnPackages } from "../addOns/earlyPackages";
+import { fenceAddOn, updateFences } from "../addOns/fence/fence";
 import { memberAddOnsOf } from "../addOns/memberAddOns";
 import { observeAddOns } from "../addOns/observe";
 import { memberAddOnActions, planWithAddOns } from "../addOns/plan";
 import { memberAddOnNames, withAddOnWork, type AddOnStatus } from "../addOns/status";
+import type { MemberAddOn } from "../addOns/support";
 import { withSystemUpgrade } from "../addOns/system";
 import type { MemberStatus } from "../member/status";
 import { approvalAlwaysRequired, approvalNeverRequired, type ApprovalRules } from "../planning/approval";
@@ -69,8 +71,26 @@ const approvalOf = (added: Handlers, own: ApprovalRules): ApprovalRules => ({
   restart: { ...own.restart!, coveredBy: [...(own.restart!.coveredBy ?? []), "upgrade-system"] },
 });
 
+/** The update of the fences in each run, which all of the run's steps wait for. */
+const fenceUpdates = new WeakMap<object, Promise<void>>();
+
+/** Wraps the handlers so that a run on a cluster with `regions` updates the fences before its first step. */
+function withFencesFirst(fence: MemberAddOn, handlers: Handlers): Handlers {
+  const wrap =
+    (handler: Handler): Handler =>
+    async (cluster, member, step) => {
+      if (cluster.addOns?.regions && !fenceUpdates.has(cluster))
+        fenceUpdates.set(cluster, updateFences(fence, cluster));
+      await fenceUpdates.get(cluster);
+      await handler(cluster, member, step);
+    };
+  return Object.fromEntries(Object.entries(handlers).map(([action, handler]) => [action, wrap(handler)]));
+}
+
 /** Returns a datastore that also observes, plans and performs the optional features, such as declared users. */
-export function withAddOns(database: AnyDatastore): AnyDatastore {
+export function withAddOns(bare: AnyDatastore): AnyDatastore {
+  const fence = fenceAddOn(({ spec }, { name }) => bare.requirements(spec.options, name).unit);
+  const database = { ...bare, addOns: { ...bare.addOns, regions: fence } };
   const { addOns: support, model, actions } = database;
   const added = handlersOf(database);
   return {
@@ -90,6 +110,10 @@ export function withAddOns(database: AnyDatastore): AnyDatastore {
         { desired, observed, accountEditors: accountEditorsOf(support.accounts, desired.members) },
         database.plan,
       ),
-    actions: { ...actions, handlers: { ...actions.handlers, ...added }, approval: approvalOf(added, actions.approval) },
+    actions: {
+      ...actions,
+      handlers: withFencesFirst(fence, { ...actions.handlers, ...added }),
+      approval: approvalOf(added, actions.approval),
+    },
   };
 }

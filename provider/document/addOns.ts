@@ -54,6 +54,10 @@ export const addOnArgumentShape = {
   }).optional(),
   /** The address of the endpoint's port. */
   endpointAddress: z.string().optional(),
+  /** Set if the cluster has `regions`. The lists hold the names of regions. */
+  regions: object({ lost: z.array(z.string()).optional(), acceptDataLoss: z.array(z.string()).optional() }).optional(),
+  /** The address of each member in a lost region. */
+  lostAddresses: z.record(z.string(), z.string()).optional(),
   metrics: z.literal(true).optional(),
   repairs: z.literal(true).optional(),
   modules: byName(moduleSchema).optional(),
@@ -124,6 +128,7 @@ export function desiredAddOnsOf(source: AddOnArguments & { members: { name: stri
     endpoint: allIf(source.endpoint),
     repairs: allIf(source.repairs),
     metrics: allIf(source.metrics),
+    regions: allIf(source.regions),
   };
 }
 

@@ -38,7 +38,13 @@ const authority = certificateAndKey.extend({ trusted: z.array(certificateAndKey)
 export type CertificateAuthority = z.infer<typeof authority>;
 
 /** One server of a cluster. */
-const member = z.strictObject({ name: z.string(), address: z.string(), server: z.string(), volume: z.string() });
+const member = z.strictObject({
+  name: z.string(),
+  address: z.string(),
+  server: z.string(),
+  volume: z.string(),
+  region: z.string().optional(),
+});
 
 /**
  * A plan, in the form `{ "summary of the change": ["step 1", "step 2"] }`. It is not a plain list of steps, because

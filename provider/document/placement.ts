@@ -1,3 +1,4 @@
+import { settingsOfMember } from "./regions";
 import { hasUnknown, isUnknown } from "./unknowns";
 import { requestedVolumeOf } from "./volumes";
 
@@ -51,11 +52,19 @@ export function changedPlacementArguments(
   const hasNewVolumeType = staying.some((name) =>
     differs(requestedVolumeOf(previous, name).type, requestedVolumeOf(desired, name).type),
   );
+  const hasNewRegionalPlacement = staying.some((name) =>
+    ["availabilityZones", "volumeType"].some(
+      (key) =>
+        !differs(previous[key], desired[key]) &&
+        differs(settingsOfMember(previous, name)[key], settingsOfMember(desired, name)[key]),
+    ),
+  );
   return [
+    hasNewRegionalPlacement && "regions",
     differs(previous.availabilityZones, desired.availabilityZones) && "availabilityZones",
     differs(previous.volumeType, desired.volumeType)
       ? "volume.type"
-      : hasNewVolumeType && !hasUnknown(desired) && "volumes",
+      : hasNewVolumeType && !hasNewRegionalPlacement && !hasUnknown(desired) && "volumes",
     differs(previous.rootVolume, desired.rootVolume) && "rootVolume",
     ...movedMembers.map((name) => `memberOverrides.${name}.zone`),
   ].filter((argument) => argument !== false);

@@ -1,3 +1,4 @@
+import { settingsOfMember } from "./regions";
 import { differingKeys, hasUnknown, isUnknown } from "./unknowns";
 import { volumeGrowthOf, requestedVolumeOf } from "./volumes";
 
@@ -29,9 +30,17 @@ export function unsupportedServerChanges(olds: Raw, news: Raw, staying: string[]
       was: before[key],
       why: key === "volumeSize" ? shrinkReason : "is not supported",
     }));
+  if (news.regions !== undefined && changed.length === 0) changed.push(...regionalNetworkChanges(olds, news, staying));
   const shrunk = staying.find((name) => volumeGrowthOf(olds, news, name) < 0);
   if (shrunk === undefined || changed.some(({ why }) => why === shrinkReason)) return changed;
   return [...changed, { argument: "volumes", was: requestedVolumeOf(olds, shrunk).size, why: shrinkReason }];
+}
+
+/** Returns the first change of a staying member's network that comes from its region's settings. */
+function regionalNetworkChanges(olds: Raw, news: Raw, staying: string[]): UnsupportedChange[] {
+  const networks = staying.map((name) => [olds, news].map((servers) => settingsOfMember(servers, name).network));
+  const change = networks.find(([was, network]) => network !== undefined && !isUnknown(network) && was !== network);
+  return change ? [{ argument: "regions.network", was: change[0], why: "is not supported" }] : [];
 }
 
 const shrinkReason = "would shrink volumes, which OpenStack does not support";
@@ -48,6 +57,8 @@ function withoutChangeableArguments(servers: Raw): Raw {
     "volumes",
     "rootVolume",
     "subnet",
+    "regions",
+    "memberRegions",
   ];
   const { memberOverrides, ...rest } = Object.fromEntries(
     Object.entries(servers).filter(([key]) => !changeable.includes(key)),
@@ -60,11 +71,12 @@ function withoutChangeableArguments(servers: Raw): Raw {
   return { ...rest, ...(fixedOverrides.length > 0 && { memberOverrides: Object.fromEntries(fixedOverrides) }) };
 }
 
-/** Returns the members whose requested image has changed, which is either all of them or none. */
-export function membersToRebuild(previous: Raw, desired: Raw, members: string[]): string[] {
-  const [before, after] = [requestedImageOf(previous), requestedImageOf(desired)];
-  return before !== undefined && after !== undefined && before !== after ? members : [];
-}
+/** Returns the members whose requested image has changed. */
+export const membersToRebuild = (previous: Raw, desired: Raw, members: string[]): string[] =>
+  members.filter((name) => {
+    const [before, after] = [requestedImageOf(previous, name), requestedImageOf(desired, name)];
+    return before !== undefined && after !== undefined && before !== after;
+  });
 
 /** Returns the members whose requested flavor has changed. */
 export const membersToResize = (previous: Raw, desired: Raw, members: string[]): string[] =>
@@ -83,13 +95,16 @@ export const unknownFlavorOrImageMarker = "";
 export function requestedFlavorOf(servers: Raw, name: string): string | undefined {
   if (isUnknown(servers) || isUnknown(servers.memberOverrides)) return undefined;
   const flavor =
-    (servers.memberOverrides as Record<string, { flavor?: unknown }> | undefined)?.[name]?.flavor ?? servers.flavor;
+    (servers.memberOverrides as Record<string, { flavor?: unknown }> | undefined)?.[name]?.flavor ??
+    settingsOfMember(servers, name).flavor;
   return typeof flavor === "string" && !isUnknown(flavor) ? flavor : undefined;
 }
 
-/** Returns the requested image of the servers, or undefined while it is unknown. */
-export const requestedImageOf = ({ image }: Raw): string | undefined =>
-  typeof image === "string" && !isUnknown(image) ? image : undefined;
+/** Returns the requested image of a member's server, or else the cluster's. Returns undefined while it is unknown. */
+export function requestedImageOf(servers: Raw, name = ""): string | undefined {
+  const { image } = settingsOfMember(servers, name);
+  return typeof image === "string" && !isUnknown(image) ? image : undefined;
+}
 
 const argumentName = (key: string): string => (key === "volumeSize" ? "volume.size" : key);
 

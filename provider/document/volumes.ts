@@ -1,4 +1,5 @@
 import type { Inputs } from "./inputs";
+import { settingsOfMember } from "./regions";
 import { isUnknown } from "./unknowns";
 
 type Raw = Record<string, unknown>;
@@ -13,7 +14,7 @@ export interface VolumeSpec {
 export function requestedVolumeOf(servers: Raw, name: string): VolumeSpec {
   if (isUnknown(servers) || isUnknown(servers.volumes)) return {};
   const roleVolume = (servers.volumes as Record<string, Raw> | undefined)?.[name];
-  const { size, type } = roleVolume ?? { size: servers.volumeSize, type: servers.volumeType };
+  const { size, type } = roleVolume ?? { size: servers.volumeSize, type: settingsOfMember(servers, name).volumeType };
   return { ...(typeof size === "number" && { size }), ...(typeof type === "string" && !isUnknown(type) && { type }) };
 }
 
@@ -29,8 +30,9 @@ export const grownVolumeSize = (previous: Raw, desired: Raw, name: string): numb
 
 /** Returns the name of the argument that sets the size or type of a member's volume. */
 export function volumeArgumentName(servers: Raw, name: string, key: keyof VolumeSpec): string {
-  const common = { size: servers.volumeSize, type: servers.volumeType }[key];
-  return requestedVolumeOf(servers, name)[key] === common ? `volume.${key}` : "volumes";
+  const value = requestedVolumeOf(servers, name)[key];
+  if (value === { size: servers.volumeSize, type: servers.volumeType }[key]) return `volume.${key}`;
+  return key === "type" && value === settingsOfMember(servers, name).volumeType ? "regions" : "volumes";
 }
 
 /** Returns the names of the members whose volume ID changes while their server ID stays the same. */

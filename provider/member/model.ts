@@ -30,6 +30,8 @@ export interface StatusPredictionModel<Status> {
   settle(assumed: Statuses<Status>, stored: Record<string, Status | undefined>): Record<string, Status>;
   /** Predicts the statuses of the `others` after the `lost` members lose their volumes. By default nothing changes. */
   afterLoss?(others: Record<string, Status>, lost: Record<string, Status>): Record<string, Status>;
+  /** Predicts the statuses of the members that remain after the loss of a region. Set if a run can force a quorum. */
+  afterRegionLoss?(remaining: Record<string, Status>, hasQuorum: boolean): Record<string, Status>;
 }
 
 /** Returns the status of a member that could not be reached. */

@@ -7,6 +7,8 @@ export interface Member {
   server: string;
   /** The ID of the Cinder volume that holds the data. Empty if the member has no volume. */
   volume: string;
+  /** The OpenStack region. Set only if the cluster has `regions`. */
+  region?: string;
 }
 
 /**
@@ -51,7 +53,14 @@ export interface DesiredBackups {
 }
 
 /** The members that are to have each optional feature. */
-export type DesiredAddOns = Record<"system" | "modules" | "endpoint" | "repairs" | "metrics", string[]>;
+export type DesiredAddOns = Record<"system" | "modules" | "endpoint" | "repairs" | "metrics" | "regions", string[]>;
+
+/** The members in the regions that the user has marked as lost. They are in `forget` too. */
+export interface LostMembers {
+  names: string[];
+  /** The ones whose newest writes the user has given up, so that the cluster may start without them. */
+  abandoned: string[];
+}
 
 /** The specification of a cluster. Planners use only the member names, because addresses are unknown in a preview. */
 export interface ClusterSpec<Options> {
@@ -66,6 +75,7 @@ export interface ClusterSpec<Options> {
   state?: RunState;
   backups?: DesiredBackups;
   addOns?: DesiredAddOns;
+  lost?: LostMembers;
   /** The requested size of each member's data volume, in GiB. */
   volumeSizes?: Record<string, number | undefined>;
 }
@@ -99,6 +109,7 @@ export interface DesiredClusterState<Options = unknown> {
   state?: RunState;
   backups?: DesiredBackups;
   addOns?: DesiredAddOns;
+  lost?: LostMembers;
 }
 
 /** The pending server changes, by member name. `resize` holds the new flavors, and `rebuild` the new images. */

@@ -1,6 +1,8 @@
 import type { dynamic } from "@pulumi/pulumi";
+import type { RawProperties } from "../document/changes";
+import type { RegionSettings } from "../document/regions";
 import type { VolumeSpec } from "../document/volumes";
-import type { LookupResult } from "../index";
+import type { CloudFacts, LookupResult, PreviousStackState } from "../index";
 
 /** The cloud resources that a cluster requests. */
 export interface ClusterRequest {
@@ -12,7 +14,7 @@ export interface ClusterRequest {
   replacing?: string[];
   /** The members of each Nova server group. By default, all members are in one group. */
   groups?: Record<string, string[]>;
-  servers: {
+  servers: RegionSettings & {
     flavor: string;
     image: string;
     network: string;
@@ -26,6 +28,14 @@ export interface ClusterRequest {
     volumes?: Record<string, VolumeSpec>;
     memberOverrides?: Record<string, { zone?: string; networks?: string[]; flavor?: string }>;
   };
+}
+
+/** The inputs of the Requirements resource. */
+export interface RequirementsInputs extends ClusterRequest {
+  document: RawProperties;
+  facts: CloudFacts;
+  late?: unknown;
+  before?: PreviousStackState;
 }
 
 export type CheckFailures = dynamic.CheckFailure[];

@@ -7,6 +7,7 @@ import { previewPlan } from "./previewPlan";
 import type { PreviousStackState } from "../index";
 import type { Outputs } from "../document/inputs";
 import { entriesAfterRevision, allJournalEntries, interruptedRuns, type Journal } from "../document/journal";
+import { lostMembersOf, requestedRegionOf } from "../document/regions";
 import { withTuningVersion } from "../document/tuning";
 import { toPlainJson } from "../document/unknowns";
 import { requestedVolumeOf } from "../document/volumes";
@@ -174,7 +175,8 @@ function predictInputs(
   const { unknownValue: unknown } = runtime;
   const { endpoint } = document as Outputs;
   const newlyReplaced = (request.replace ?? []).filter((name) => !olds.replace?.includes(name));
-  const members = request.members.map((name) => {
+  const { names: lost = [] } = lostMembersOf({ ...document, servers: request.servers }) ?? {};
+  const predictMember = (name: string) => {
     // `known` includes members that are being removed, because a failed scale-in may be reverted.
     const old = olds.known.find((each) => each.name === name);
     if (!old) return { name, address: unknown, server: unknown, volume: unknown };
@@ -182,7 +184,12 @@ function predictInputs(
     if (!isNew) return old;
     const isLost = old.volume !== "" && !volumes.includes(old.volume);
     return { ...old, server: unknown, ...(isLost && { volume: unknown }) };
-  });
+  };
+  const members = request.members
+    .filter((name) => !lost.includes(name))
+    .map((name) => ({ ...predictMember(name), region: requestedRegionOf(request.servers, name) }));
+  const addressOf = (name: string) =>
+    olds.known.find((each) => each.name === name)?.address ?? olds.lostAddresses?.[name] ?? unknown;
   return toPlainJson({
     ...document,
     owner: olds.owner,
@@ -191,6 +198,7 @@ function predictInputs(
     members,
     servers: request.servers,
     endpointAddress: endpoint && (endpoint.address ?? olds.endpointAddress ?? unknown),
+    lostAddresses: lost.length === 0 ? undefined : Object.fromEntries(lost.map((name) => [name, addressOf(name)])),
     unfinished: journal && entriesAfterRevision(olds.revision, allJournalEntries(journal as Journal)),
   });
 }

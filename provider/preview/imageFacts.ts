@@ -21,16 +21,19 @@ interface ImageRequest {
  * - the details of an image that is given by ID;
  * - the image that the servers have, if the requested name no longer identifies one.
  */
-export async function completeImageFacts({ servers, document, facts, before }: ImageRequest): Promise<CloudFacts> {
+export async function completeImageFacts(
+  { servers, document, facts, before }: ImageRequest,
+  region?: string,
+): Promise<CloudFacts> {
   const image = requestedImageOf(servers);
   if (image === undefined || hasUnknown([facts, document.cloud, document.login])) return facts;
   const cloud = createLazyNovaClient(document as Inputs);
-  const connect = () => cloud().catch(() => undefined);
+  const connect = () => cloud(region).catch(() => undefined);
   const found = isImageId(image) ? await readImage(image, facts.images[image], await connect()) : facts.images[image];
   const completed = { ...facts, images: { ...facts.images, [image]: found } };
   if (typeof found !== "string" || !before?.cluster) return completed;
   const nova = await connect();
-  return { ...completed, imageInUse: nova && (await findImageInUse(before, nova).catch(() => undefined)) };
+  return { ...completed, imageInUse: nova && (await findImageInUse(before, nova, region).catch(() => undefined)) };
 }
 
 type ImageFact = CloudFacts["images"][string];
@@ -47,8 +50,9 @@ async function readImage(id: string, listed: ImageFact, nova: NovaClient | undef
 async function findImageInUse(
   { cluster, servers }: PreviousStackState,
   nova: NovaClient,
+  region?: string,
 ): Promise<CloudFacts["imageInUse"]> {
-  const member = (cluster as Outputs).known.find(({ server }) => server in servers);
+  const member = (cluster as Outputs).known.find((each) => each.server in servers && each.region === region);
   const id = member && (await nova.server(member.server)).image;
   if (id === undefined) return undefined;
   return { member: member!.name, id, isAvailable: (await readImage(id, undefined, nova)) !== "none" };

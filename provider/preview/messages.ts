@@ -7,12 +7,12 @@ import { datastoreByName } from "../datastores";
  * Translates an input property of the Cluster resource to the argument name that the user wrote. For example,
  * `options.version` becomes `version`, and `rootPassword` becomes the datastore's own password argument.
  */
-export function toUserArgumentName({ datastore }: RawProperties, property: string): string {
+export function toUserArgumentName({ datastore, regions }: RawProperties, property: string): string {
   if (property === "rootPassword") return datastoreByName(datastore as string).options.passwordArgument;
   if (property === "skipFinalBackup") return "backup.final";
   if (property === "userPasswords") return "users' passwords";
   if (property === "endpointAddress") return "endpoint.address";
-  if (property === "options.racks") return "availabilityZones";
+  if (property === "options.racks") return regions ? "regions" : "availabilityZones";
   return property === "resource" ? "name" : property.replace(/^options\./, "").replace(/^userPasswords/, "users");
 }
 
@@ -27,8 +27,10 @@ export const changedArgumentNames = (
 ): string[] =>
   keys.flatMap((key) =>
     key === "options" && !isUnknown(news.options)
-      ? // These options only follow from `backup` and `endpoint`.
-        differingKeys(olds.options, news.options).filter((option) => !["binaryLog", "hasEndpoint"].includes(option))
+      ? // These options only follow from `backup`, `endpoint` and `regions`.
+        differingKeys(olds.options, news.options).filter(
+          (option) => !["binaryLog", "hasEndpoint", "spansRegions"].includes(option),
+        )
       : [toUserArgumentName(news, key)],
   );
 

@@ -1,30 +1,20 @@
 import type { dynamic } from "@pulumi/pulumi";
-import type { RawProperties } from "../document/changes";
 import type { Outputs } from "../document/inputs";
-import { unsupportedServerChanges, membersToRebuild, membersToResize } from "../document/servers";
+import { unsupportedServerChanges } from "../document/servers";
 import { volumeArgumentName, requestedVolumeOf } from "../document/volumes";
 import { redactCheckFailure, hasUnknown } from "../document/unknowns";
-import type { PreviousStackState, CloudFacts } from "../index";
-import type { ClusterRequest, CheckFailures } from "./clusterRequest";
+import type { PreviousStackState } from "../index";
+import type { ClusterRequest, CheckFailures, RequirementsInputs } from "./clusterRequest";
 import {
   cannotRenameClusterMessage,
   checkAccidentalRecreation,
   checkChangeBeforeProvisioning,
   checkUnrecordedMemberRemoval,
 } from "./earlyChecks";
-import { smallestMemoryRequirement } from "./memory";
-import { checkQuotas } from "./quota";
 import { checkNovaCredentialsForChange, validateNewCluster } from "./refusals";
 import { checkAddressPairsAllowed } from "./addressPairs";
-import { completeImageFacts } from "./imageFacts";
-import { checkCloudResources, findRetiredResources, type CloudResourceRequest } from "./cloudResources";
-
-interface RequirementsInputs extends ClusterRequest {
-  document: RawProperties;
-  facts: CloudFacts;
-  late?: unknown;
-  before?: PreviousStackState;
-}
+import { checkLostRegions, checkMembersKeepRegions, checkReturningMembers } from "./regions";
+import { checkAgainstRegions } from "./cloudChecks";
 
 /**
  * Implements Pulumi's `check` for the Requirements resource, which validates a cluster's arguments before any cloud
@@ -102,6 +92,12 @@ async function validateRequest(
   const { document, before } = news;
   const isNew = olds?.members === undefined;
   const staying = request.members.filter((name) => olds?.members?.includes(name));
+  const regionFailures = [
+    ...checkMembersKeepRegions(olds, request, before),
+    ...checkLostRegions(olds, request, news),
+    ...checkReturningMembers(olds, request, before),
+  ];
+  if (regionFailures.length > 0) return regionFailures;
   const changeFailures = [
     ...checkIgnoredChanges(olds, request, staying, lastRunSucceededWith(before, staying)),
     ...checkVolumeTypeChange(olds, request),
@@ -110,53 +106,7 @@ async function validateRequest(
     changeFailures.push(...(await checkNovaCredentialsForChange(olds.servers, request.servers, staying, document)));
   const failures = isNew ? [...validateNewCluster(document), ...changeFailures] : [...changeFailures];
   if (changeFailures.length > 0) return failures;
-  return [...failures, ...(await checkAgainstCloud(olds, news, request)), ...(await checkAddressPairsAllowed(news))];
-}
-
-/** Checks that the cloud has the requested resources and enough quota. Prints warnings about retired resources. */
-async function checkAgainstCloud(
-  olds: Partial<ClusterRequest> | undefined,
-  news: RequirementsInputs,
-  request: ClusterRequest,
-): Promise<CheckFailures> {
-  // A network or key that the same run creates does not affect the other checks.
-  const servers = { ...request.servers, network: undefined, subnet: undefined, publicKey: undefined };
-  if (hasUnknown([{ ...request, servers }, news.facts])) return [];
-  const facts = await completeImageFacts(news);
-  const added = request.members.filter((name) => !olds?.members?.includes(name));
-  const resources = { ...describeChange(olds, news, added), facts };
-  const collisions = olds?.members === undefined ? checkNameCollision(request, facts) : [];
-  const failures = [...collisions, ...checkCloudResources(resources), ...checkQuotas(request, added, facts, olds)];
-  if (failures.length === 0)
-    for (const warning of findRetiredResources(resources, request.members))
-      console.log(`${request.cluster}: ${warning}`);
-  return failures;
-}
-
-/** Returns the servers that a change creates, resizes or rebuilds. `added` lists the new members. */
-function describeChange(
-  olds: Partial<ClusterRequest> | undefined,
-  { members, replace = [], servers, document, before }: RequirementsInputs,
-  added: string[],
-): Omit<CloudResourceRequest, "facts"> {
-  const { lost = [], volumeBacked = [], cluster = {} }: Partial<PreviousStackState> = before ?? {};
-  const { known = [] } = cluster as Partial<Outputs>;
-  const staying = members.filter((name) => !added.includes(name));
-  const replaced = replace.filter((name) => !olds?.replace?.includes(name));
-  const previous = olds?.servers ?? servers;
-  return {
-    servers,
-    previousServers: olds?.servers,
-    created: members.filter((name) => [added, replaced, lost].some((names) => names.includes(name))),
-    resized: membersToResize(previous, servers, staying),
-    rebuilt: membersToRebuild(previous, servers, staying),
-    lost,
-    volumeBacked,
-    addresses: Object.fromEntries(
-      known.filter(({ name }) => members.includes(name)).map(({ name, address }) => [name, address]),
-    ),
-    memory: smallestMemoryRequirement(document, members, olds?.members === undefined),
-  };
+  return [...failures, ...(await checkAgainstRegions(olds, news, request)), ...(await checkAddressPairsAllowed(news))];
 }
 
 export const createRequirementsResource = async (request: ClusterRequest): Promise<dynamic.CreateResult> => ({
@@ -270,20 +220,3 @@ function warnAboutLocality({ cluster, members, servers: { locality } }: ClusterR
       `Alternatively, reduce \`members\`${startOver}`,
   );
 }
-
-/**
- * Rejects a new cluster if its Nova key pair already exists. The key pair probably belongs to a cluster of the same
- * name that this stack does not manage. Server names cannot reveal such a collision, because Nova allows duplicates.
- */
-const checkNameCollision = ({ cluster }: ClusterRequest, { keyPair }: CloudFacts): CheckFailures =>
-  keyPair === undefined
-    ? []
-    : [
-        {
-          property: "name",
-          reason:
-            `cannot create the keypair ${keyPair}, because it already exists. ` +
-            `It may belong to another cluster ${cluster} with the same project and stack names. Choose a different name. ` +
-            `If nothing uses the keypair, delete it with \`openstack keypair delete ${keyPair}\``,
-        },
-      ];

@@ -18,8 +18,10 @@ import { describeSteps, type Step } from "../planning/step";
 import { areAllMembersUp, takesMemberOutOfService } from "../planning/rollout";
 import { vendorAndVersionOf, type MemberVersions } from "../planning/versions";
 import { memberNamesOf } from "../planning/spec";
-import { storedStatusesOf, unreachableStatus } from "../member/model";
+import { combinePlansForLostRegion } from "./lostRegions";
+import { pickFields, storedStatusesOf, unreachableStatus } from "../member/model";
 import type { MemberStatus, Statuses } from "../member/status";
+import { lostMembersOf } from "../document/regions";
 import { hasUnknown } from "../document/unknowns";
 import { membersWithSwappedVolume } from "../document/volumes";
 
@@ -115,6 +117,8 @@ function planWithForgottenMembers(change: Change): PreviewPlan {
   const { olds, news, was, wanted } = change;
   const forgotten = was.filter((name) => news.forget?.includes(name) && !wanted.includes(name));
   const asObserved = planAssumingGone(change, []);
+  if (forgotten.some((name) => lostMembersOf(news)?.names.includes(name)))
+    return planWithoutRegion(change, forgotten, asObserved);
   if (asObserved.refused) return forgotten.length > 0 ? planAssumingGone(change, forgotten) : asObserved;
   const unreached = forgotten.filter((name) => olds.unreached.includes(name));
   if (unreached.length === 0) return asObserved;
@@ -130,9 +134,22 @@ function planWithForgottenMembers(change: Change): PreviewPlan {
   };
 }
 
+/** Plans a change that removes the members of a lost region. */
+function planWithoutRegion(change: Change, gone: string[], reachable: PreviewPlan): PreviewPlan {
+  const { afterLoss, afterRegionLoss } = datastoreByName(change.news.datastore).model;
+  const remaining = assumedStatuses(change, gone);
+  const lost = pickFields(assumedStatuses(change, []), gone);
+  const running = afterRegionLoss?.(remaining, true) ?? { ...remaining, ...afterLoss?.(remaining, lost) };
+  return combinePlansForLostRegion({
+    withQuorum: planAssumingGone(change, gone, running),
+    withoutQuorum: afterRegionLoss && planAssumingGone(change, gone, afterRegionLoss(remaining, false)),
+    reachable,
+    isMajority: gone.length < change.was.length / 2,
+  });
+}
+
 /** Plans a change, assuming that the members in `gone` are permanently unreachable. */
-function planAssumingGone(change: Change, gone: string[]): PreviewPlan {
-  const last = assumedStatuses(change, gone);
+function planAssumingGone(change: Change, gone: string[], last = assumedStatuses(change, gone)): PreviewPlan {
   const observed = predictStatuses(change, gone, last);
   try {
     refuseLostVolumes(change);
@@ -254,7 +271,7 @@ function planWithCanary({ olds, news, wanted, replace }: Change, observed: Recor
   const { restoring } = backupHistoryAfter(olds, [news]);
   const backups = desiredBackupsOf({ ...news, restoring });
   const desired = buildDesiredState(
-    { ...news, options: knownOptions(news), backups, addOns: desiredAddOnsOf(news) },
+    { ...news, options: knownOptions(news), backups, addOns: desiredAddOnsOf(news), lost: lostMembersOf(news) },
     { pending, replace },
   );
   // A change that would be refused after its canary is refused before it.

@@ -58,9 +58,11 @@ function replaceClause({ before, after }: Change) {
   return replaced.length > 0 && `replace ${replaced.join(", ")}`;
 }
 
-const imageClause = (change: Change) =>
-  membersToRebuild(change.before.servers, change.after.servers, stayingMembers(change)).length > 0 &&
-  `image to ${requestedImageOf(change.after.servers)}`;
+function imageClause(change: Change) {
+  const rebuilt = membersToRebuild(change.before.servers, change.after.servers, stayingMembers(change));
+  const images = new Set(rebuilt.map((name) => requestedImageOf(change.after.servers, name)));
+  return images.size > 0 && `image to ${[...images].join(" and ")}`;
+}
 
 /**
  * Returns one part of the change's title for each new flavor: `flavor to m1.large` if all members are resized to it,
@@ -91,7 +93,8 @@ const sshKeyClause = ({ before, after }: Change) => isSshKeyChanging(before, aft
 /** Returns the part of the change's title that lists all remaining changed arguments, such as `change version`. */
 function otherArgumentsClause(change: Change) {
   const { before, after, keys } = change;
-  const covered = ["members", "servers", "replace", "state"];
+  const covered = ["members", "servers", "replace", "state", "lostAddresses"];
+  if (keys.includes("regions")) covered.push("forget");
   if (recoveryClause(change)) covered.push("recovery");
   if (sshKeyClause(change)) covered.push("access");
   const others = changedArgumentNames(

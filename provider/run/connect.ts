@@ -1,6 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { createLazyNovaClient } from "../cloud/access";
-import type { NovaClient } from "../cloud/nova";
+import { createLazyNovaClient, type NovaAccess } from "../cloud/access";
 import { hostKeysAfterRebuild, type ImageChange, type StoredServerImages } from "../cloud/rebuilds";
 import { listAuthorities } from "../security/bundle";
 import { datastoreByName } from "../datastores";
@@ -11,6 +10,7 @@ import { addOnArgumentsOf, desiredAddOnsOf, passwordsOfUser, type AddOnInputs } 
 import type { BackupHistory } from "../document/backup";
 import { desiredBackupsOf } from "../document/backupHistory";
 import { optionsWithDefaults, type Inputs, type Outputs } from "../document/inputs";
+import { lostMembersOf } from "../document/regions";
 import { requestedVolumeOf } from "../document/volumes";
 import { acceptedPasswordsOf } from "../security/passwords";
 import type { Member } from "../planning/spec";
@@ -35,10 +35,10 @@ export interface ConnectionOptions {
 export function acceptRebuiltHostKeys(
   guests: GuestConnections,
   state: StoredServerImages,
-  cloud: () => Promise<NovaClient | undefined>,
+  cloud: NovaAccess,
   change?: ImageChange,
 ): void {
-  guests.keysAfterRebuild = async (member) => hostKeysAfterRebuild(member, state, await cloud(), change);
+  guests.keysAfterRebuild = async (member) => hostKeysAfterRebuild(member, state, await cloud(member.region), change);
 }
 
 /**
@@ -80,6 +80,7 @@ export function connectToCluster(
       state: source.state,
       backups: desiredBackupsOf(source),
       addOns: desiredAddOnsOf(source),
+      lost: lostMembersOf(source),
       volumeSizes: Object.fromEntries(
         [...source.members, ...leaving].map(({ name }) => [name, requestedVolumeOf(source.servers, name).size]),
       ),

@@ -31,7 +31,7 @@ export async function convergeCluster(
   if (olds && run.olds)
     acceptRebuiltHostKeys(run.guests, run.olds, run.cloud, {
       stored: olds,
-      wanted: requestedImageOf(run.news.servers),
+      wanted: (member) => requestedImageOf(run.news.servers, member),
     });
   await refuseIfPreviousServersExist({ members: run.news.members, known: olds?.known }, run.cloud);
   try {

@@ -62,7 +62,8 @@ export async function buildClusterOutputs(
     unreached: observation.unreached,
     ...machines.given,
     warnings: await placementWarnings(news, cloud, olds?.warnings),
-    pins: await guests.pinsToStore(known),
+    // The members of a lost region may return.
+    pins: { ...(news.regions?.lost && olds?.pins), ...(await guests.pinsToStore(known)) },
     ...(status === "failed" && former.length > 0 && { formerKeys: former }),
   });
 }

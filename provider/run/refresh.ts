@@ -32,7 +32,7 @@ export async function refreshOutputs(olds: Outputs, props: Outputs): Promise<Raw
       seen: observed,
       unreached,
       warnings: await placementWarnings(olds, createLazyNovaClient(olds), olds.warnings),
-      pins: await guests.pinsToStore(olds.known),
+      pins: { ...(olds.regions?.lost && olds.pins), ...(await guests.pinsToStore(olds.known)) },
     });
   } finally {
     await guests.close();

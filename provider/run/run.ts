@@ -1,6 +1,5 @@
-import { createLazyNovaClient } from "../cloud/access";
+import { createLazyNovaClient, type NovaAccess } from "../cloud/access";
 import { storedFlavorsAndImages, ServerUpdater } from "../cloud/serverUpdater";
-import type { NovaClient } from "../cloud/nova";
 import { datastoreByName } from "../datastores";
 import type { AnyDatastore } from "../datastores/datastore";
 import { addOnHistoryAfter } from "../document/addOns";
@@ -29,7 +28,7 @@ export interface ClusterUpdateRun {
   former: string[];
   guests: GuestConnections;
   cluster: RunContext<unknown> & { run: string };
-  cloud: () => Promise<NovaClient | undefined>;
+  cloud: NovaAccess;
   machines: ServerUpdater;
 }
 

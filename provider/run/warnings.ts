@@ -1,6 +1,7 @@
-import type { NovaClient } from "../cloud/nova";
+import type { NovaAccess } from "../cloud/access";
 import { findPlacementViolations, readPlacements } from "../cloud/placement";
 import type { Inputs } from "../document/inputs";
+import { settingsInRegion } from "../document/regions";
 import { memberNamesOf } from "../planning/spec";
 
 /**
@@ -9,13 +10,15 @@ import { memberNamesOf } from "../planning/spec";
  */
 export async function placementWarnings(
   { owner, members, servers }: Inputs,
-  cloud: () => Promise<NovaClient | undefined>,
+  cloud: NovaAccess,
   before?: string[],
 ): Promise<string[] | undefined> {
-  const nova = await cloud().catch(() => undefined);
-  const places = nova && (await readPlacements(members, (server) => nova.server(server)));
-  if (!places || Object.values(places).every((place) => place === undefined)) return before;
-  const warnings = findPlacementViolations(memberNamesOf({ members }), places, servers);
+  const places = await readPlacements(members, async (server, region) => (await cloud(region))?.server(server));
+  if (Object.values(places).every((place) => place === undefined)) return before;
+  const warnings = [...new Set(members.map(({ region }) => region))].flatMap((region) => {
+    const local = memberNamesOf({ members: members.filter((member) => member.region === region) });
+    return findPlacementViolations(local, places, settingsInRegion(servers, region));
+  });
   for (const warning of warnings.filter((each) => !before?.includes(each)))
     console.log(`[${owner.cluster}] warning: ${warning}`);
   return warnings;

@@ -96,7 +96,7 @@ describe("invalid arguments", () => {
     ],
     [
       { memberOverrides: { "orders-1": { flavour: "m1.large" } } },
-      "memberOverrides.orders-1 cannot have the property flavour. Valid properties: zone, networks, flavor",
+      "memberOverrides.orders-1 cannot have the property flavour. Valid properties: zone, networks, flavor, region",
     ],
     [{ replace: "orders-1" }, 'replace must be a list, each entry a member\'s name; it is "orders-1"'],
     [{ recovery: "orders-1" }, 'recovery must be an object with from, evidence; it is "orders-1"'],
@@ -114,7 +114,7 @@ describe("invalid arguments", () => {
     [{ deletionProtection: "no" }, 'deletionProtection must be true or false; it is "no"'],
     [
       { member: 3 },
-      "a cluster cannot have the property member. Valid properties: members, flavor, image, network, subnet, volume, rootVolume, tags, metadata, availabilityZones, locality, allowedCidrs, allowedSecurityGroups, access, memberOverrides, without, replace, forget, rollout, state, tuning, restartTrigger, upgradeTrigger, authorities, allowUnsafe, cloud, maintenance, deletionProtection, backup, restoreFrom, databases, users, dropDatabases, metrics, modules, systemUpgradeTrigger, vendor, version, configuration, gcacheSize, recovery, rootPassword, formerPasswords, endpoint, packages",
+      "a cluster cannot have the property member. Valid properties: members, flavor, image, network, subnet, volume, rootVolume, tags, metadata, availabilityZones, locality, allowedCidrs, allowedSecurityGroups, access, memberOverrides, without, replace, forget, rollout, state, tuning, restartTrigger, upgradeTrigger, authorities, allowUnsafe, cloud, maintenance, deletionProtection, backup, restoreFrom, databases, users, dropDatabases, metrics, modules, systemUpgradeTrigger, regions, vendor, version, configuration, gcacheSize, recovery, rootPassword, formerPasswords, endpoint, packages",
     ],
     [
       { flavor: "", volume: { size: 0 } },

@@ -83,6 +83,7 @@ const wantedBy = (question: Question, members: string[]): DesiredClusterState =>
   return {
     members,
     forget,
+    ...(question.lost && { lost: { names: question.lost, abandoned: question.abandoned ?? [] } }),
     replace,
     pending: { resize: pairs(resize), rebuild: pairs(rebuild) },
     authorities,

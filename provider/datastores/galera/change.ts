@@ -54,6 +54,7 @@ function normalizedSettings(options: Options): Record<string, string> {
 
 const changedSettings = (previous: Options, wanted: Options): string[] => [
   ...differingKeys(normalizedSettings(previous), normalizedSettings(wanted)).sort(),
+  ...["gmcast.segment"].filter(() => previous.spansRegions !== wanted.spansRegions),
   ...(["gcacheSize", "restartTrigger", "tuning", "upgradeTrigger"] as const).filter(
     (key) => previous[key] !== wanted[key],
   ),

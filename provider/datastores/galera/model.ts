@@ -31,6 +31,7 @@ export const model: StatusPredictionModel<Status> = {
   holdsData: (status) => status.is !== "down" || status.data.is !== "none" || status.hasHadData,
   volatileFields,
   settle: alignClusterViews,
+  afterRegionLoss,
 };
 
 /**
@@ -48,6 +49,16 @@ function alignClusterViews(statuses: Statuses, observed: Record<string, Status |
   const uuid = observedServing.map(stateUuidOf).find((stateUuid) => stateUuid !== undefined) ?? "known";
   return Object.fromEntries(
     statuses.map(([name, status]) => [name, isServing(status) ? { ...status, size, uuid } : status]),
+  );
+}
+
+function afterRegionLoss(remaining: Record<string, Status>, hasQuorum: boolean): Record<string, Status> {
+  const statuses = Object.entries(remaining);
+  const view = hasQuorum
+    ? { size: statusesWhere(statuses, isServing).length }
+    : { primary: false, state: "Initialized" };
+  return Object.fromEntries(
+    statuses.map(([name, status]) => [name, isServing(status) ? { ...status, ...view } : status]),
   );
 }
 

@@ -166,6 +166,8 @@ export const optionsSchema = z
     binaryLog: z.literal(true).optional(),
     /** Set if the cluster has an endpoint. */
     hasEndpoint: z.literal(true).optional(),
+    /** Set if the cluster has `regions`. */
+    spansRegions: z.literal(true).optional(),
     configuration: z
       .record(
         z

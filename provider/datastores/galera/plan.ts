@@ -23,6 +23,7 @@ import { trustsObsoleteCa, defaultCaNames } from "../../security/authorities";
 import { wasDataAbandonedByOperator } from "./recovery/decision";
 import { planSwitchToNewDefaults, upgradePaths } from "./upgrade/upgradePaths";
 import { planLockoutRecovery } from "./accounts/lockout";
+import { describeNewHistory, withNewHistory } from "./recovery/newHistory";
 import { model } from "./model";
 import {
   chooseForcedClusterStart,
@@ -102,7 +103,8 @@ export function plan(desired: DesiredClusterState, observed: Record<string, Stat
   const membership = groupMembersForPlanning(desired, observed, model.afterServerReplaced);
   const { counted } = membership;
   if (desired.state === "stopped") return planOrderedShutdown(desired.members, counted, observed);
-  const refusal = checkSafetyRules({ ...membership, replaced: desired.replace ?? [], recovery: desired.recovery });
+  const { replace: replaced = [], recovery, lost } = desired;
+  const refusal = checkSafetyRules({ ...membership, replaced, recovery, lost });
   if (refusal) throw refusal;
   const lockedOut = memberNamesWhere(counted, isRootLoginRejected);
   const { vendor = "mariadb" } = desired;
@@ -112,8 +114,7 @@ export function plan(desired: DesiredClusterState, observed: Record<string, Stat
   const withoutQuorum = membersWithoutQuorum(membership);
   // These members had time to re-form the cluster and did not. Their data can be inspected only once they are stopped,
   // so the member to start from is chosen afterwards.
-  if (withoutQuorum.length > 0)
-    return [{ do: "stop", on: withoutQuorum }, placeholderStep(chooseClusterStartAction(counted))];
+  if (withoutQuorum.length > 0) return [{ do: "stop", on: withoutQuorum }, ...placeholdersOfStart(membership)];
 
   const context = buildPlanContext(commonContext);
   const { guests, running } = context;
@@ -161,6 +162,14 @@ function finalVerifyStep(steps: Step<Action>[], context: PlanContext): Step<"ver
  */
 const placeholderStep = (action: Action): Step<Action> => ({ do: action, on: [] });
 
+/** Returns the placeholders for starting a stopped cluster. Without a lost region, its other members start empty. */
+function placeholdersOfStart({ counted, forgotten }: Membership<Status>): Step<Action>[] {
+  const start = placeholderStep(chooseClusterStartAction(counted));
+  if (forgotten.length === 0) return [start];
+  const forced = { ...start, note: describeNewHistory(forgotten) };
+  return counted.length > 1 ? [forced, placeholderStep("clean")] : [forced];
+}
+
 const planOrderedShutdown = (members: string[], counted: Statuses, observed: Record<string, Status>): Step<"hold">[] =>
   planShutdown({
     members,
@@ -198,7 +207,7 @@ function buildPlanContext(context: CommonPlanContext<Status>): PlanContext {
   const { desired, staying, counted } = context;
   const running = memberNamesWhere(counted, isServing);
   const silent = memberNamesWhere(staying, isSilent);
-  const start = running.length + silent.length > 0 ? undefined : chooseStart(desired, counted);
+  const start = running.length + silent.length > 0 ? undefined : chooseStart(context);
   const seed = start ? [start.on] : [];
   const needsPreparation = (status: Status, name: string) =>
     [...desired.members, ...seed].includes(name) ||
@@ -218,20 +227,23 @@ function buildPlanContext(context: CommonPlanContext<Status>): PlanContext {
   };
 }
 
-const chooseStart = ({ recovery }: DesiredClusterState, counted: Statuses): ClusterStartChoice | undefined =>
-  recovery ? chooseForcedClusterStart(recovery, counted) : chooseBootstrapMember(counted);
+function chooseStart({ desired, counted, forgotten }: CommonPlanContext<Status>): ClusterStartChoice | undefined {
+  const start = desired.recovery ? chooseForcedClusterStart(desired.recovery, counted) : chooseBootstrapMember(counted);
+  return start && forgotten.length > 0 ? withNewHistory(start, counted) : start;
+}
 
 /**
  * Handles the case in which the whole plan cannot be made yet. Returns the steps to run before the members are observed
  * again and planning continues. Returns an empty list if the whole plan can be made now.
  */
-function stepsBeforeReplanning({ running, silent, unconfigured, start, counted }: PlanContext): Step<Action>[] {
+function stepsBeforeReplanning(context: PlanContext): Step<Action>[] {
+  const { running, silent, unconfigured, start } = context;
   // Either no member reports whether a cluster is running, or an unresponsive member is about to get a larger volume.
   // Planning continues once these members respond.
   if ((running.length === 0 && silent.length > 0) || unconfigured.length < silent.length)
     return [...stepsToRestartUnresponsive(unconfigured), placeholderStep("verify")];
   // Servers were replaced, and the seqno of their data can be recovered only after the database is installed.
-  return running.length === 0 && !start ? [placeholderStep(chooseClusterStartAction(counted))] : [];
+  return running.length === 0 && !start ? placeholdersOfStart(context) : [];
 }
 
 /**
@@ -244,10 +256,11 @@ const stopNonPrimaryMembers = ({ staying }: PlanContext): Step<"stop">[] =>
     memberNamesWhere(staying, (status) => status.is === "up" && !status.primary),
   );
 
-const startCluster = ({ start, seed }: PlanContext): Step<"bootstrap" | "recover">[] =>
+const startCluster = ({ start, seed, forgotten }: PlanContext): Step<"bootstrap" | "recover">[] =>
   parallelSteps(start?.do ?? "bootstrap", seed).map((step) => ({
     ...step,
     ...(start?.over && { argument: JSON.stringify(start.over) }),
+    ...(forgotten.length > 0 && { note: describeNewHistory(forgotten) }),
   }));
 
 const secureAccounts = ({ start, seed, counted, running }: PlanContext): Step<"secure">[] =>

@@ -1,6 +1,6 @@
 import { Refused } from "../../errors";
 import { adviceOnRecreatingMember, adviceOnResyncingMember } from "../../planning/remedies";
-import type { RecoveryDecision } from "../../planning/spec";
+import type { LostMembers, RecoveryDecision } from "../../planning/spec";
 import { wasDataAbandonedByOperator, refusalSuggestingForcedRecovery } from "./recovery/decision";
 import {
   checkAllMemberStatesKnown,
@@ -32,6 +32,7 @@ interface Membership extends MembershipOf<Status> {
   /** Members whose server is about to be replaced. */
   replaced: string[];
   recovery?: RecoveryDecision;
+  lost?: LostMembers;
   /** The members that are serving in a cluster, including any that are being removed. */
   running: Statuses;
 }
@@ -93,16 +94,25 @@ const checkNoPrimaryComponent: Rule = ({ counted: statuses }) =>
   );
 
 /**
- * Refuses to use the `forget` argument, which removes unreachable members, while no cluster is running. The operator
- * cannot override this rule, because an unreachable member may still be running.
+ * Refuses to remove unreachable members while no cluster is running, because they may still be running. The operator
+ * can override this only for a lost region, whose members are fenced.
  */
-const checkNoMemberIsForgotten: Rule = ({ counted: statuses, forgotten }) =>
-  forgotten.length > 0 &&
-  new Refused(
+const checkNoMemberIsForgotten: Rule = ({ counted: statuses, forgotten, lost }) => {
+  const needed = forgotten.filter((name) => !lost?.abandoned.includes(name));
+  if (needed.length === 0) return undefined;
+  const evidence = `${describeMembers(statuses)}; ${needed.join(", ")} cannot be observed`;
+  if (needed.every((name) => lost?.names.includes(name)))
+    return new Refused(
+      "cannot carry on without a lost region while the other members have no quorum, because that region may have the newest data",
+      evidence,
+      "wait for the region, and remove `lost`. Or move all clients out of it, and give up the writes that only it has with `acceptDataLoss: true` on that region",
+    );
+  return new Refused(
     "cannot forget an unreachable member while no cluster is running, because it may have the newest data",
-    `${describeMembers(statuses)}; ${forgotten.join(", ")} cannot be observed`,
+    evidence,
     "start the servers of the members in `forget`, so that their data can be inspected. Or bootstrap the cluster yourself: stop MariaDB on all remaining members, then run `galera_new_cluster` on the one with the newest data",
   );
+};
 
 /**
  * Refuses if a member's cluster state UUID differs from the running cluster's, because joining would erase its data.

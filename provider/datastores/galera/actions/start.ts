@@ -3,6 +3,7 @@ import { allowUnverifiedStartScript, stateTransferFlushScriptPath } from "../../
 import { sh, enableUnitScript } from "../../../guest/shell";
 import { isUnitConfirmedStopped } from "../../../guest/unit";
 import { observeDataVolume, writeVolumeMarker, clearMemberStoppedMark } from "../../../guest/volume";
+import { unreachableLostMembers } from "../../../member/lostMembers";
 import { allMemberNames } from "../../../member/runContext";
 import type { Member } from "../../../planning/spec";
 import {
@@ -40,6 +41,12 @@ ${stateTransferFlushScriptPath}`,
 
 const requireDataScript = sh`
 [ -s ${dataPath}/ibdata1 ] || { echo "no data in ${dataPath}" >&2; exit 1; }`;
+
+/** A shell script that gives the data a new state UUID, and deletes the cache and the view of the previous one. */
+const newStateUuidScript = `
+rm -f ${dataPath}/galera.cache ${dataPath}/gvwstate.dat
+printf '# GALERA saved state\\nversion: 2.1\\nuuid:    %s\\nseqno:   0\\nsafe_to_bootstrap: 1\\n' "$(cat /proc/sys/kernel/random/uuid)" >${dataPath}/grastate.dat
+chown mysql:mysql ${dataPath}/grastate.dat; sync -f ${dataPath}`;
 
 /**
  * A shell script that restores the state UUID in grastate.dat, which a crash during DDL leaves without one. Without the
@@ -85,8 +92,16 @@ export const bootstrapNewCluster: ActionHandler = (cluster, member, step) =>
   startCluster(cluster, member, initializeDataScript, step?.argument);
 
 /** Restarts the cluster from the member with the newest data, or from the member that the operator chose. */
-export const recoverClusterFromMember: ActionHandler = (cluster, member, step) =>
-  startCluster(cluster, member, () => requireDataScript, step?.argument);
+export const recoverClusterFromMember: ActionHandler = async (cluster, member, step) => {
+  const abandoned = (await unreachableLostMembers(cluster)).filter((name) =>
+    cluster.spec.lost!.abandoned.includes(name),
+  );
+  const leaving = cluster.leaving.filter(({ name }) => !abandoned.includes(name));
+  const isNewHistory = step?.argument !== undefined && leaving.length < cluster.leaving.length;
+  await (isNewHistory
+    ? startCluster({ ...cluster, leaving }, member, () => requireDataScript + newStateUuidScript, step.argument)
+    : startCluster(cluster, member, () => requireDataScript, step?.argument));
+};
 
 /** Restarts a cluster whose only member was just stopped. */
 export const startSingleMemberCluster = (cluster: GaleraContext, member: Member): Promise<void> =>

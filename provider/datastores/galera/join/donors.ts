@@ -8,7 +8,8 @@ import { connectToMember } from "../guest";
  * Returns the value of `wsrep_sst_donor` for a joining member: a list of donors in order of preference. `eligible` is
  * the subset of the `running` members that may be donors.
  *
- * Members with the fewest client writes come first, because a donor can lag while it sends a state transfer.
+ * Members in the joiner's region are preferred. Those with the fewest client writes come first, because a donor can lag
+ * while it sends a state transfer.
  */
 export async function chooseDonors(
   cluster: GaleraContext,
@@ -24,10 +25,17 @@ export async function chooseDonors(
       `only ${eligible.join(", ")} can be the donor for ${joining.name} (the other members run a different major version), but Galera matches donor names by prefix`,
       "revert `version` and `image`, and run `pulumi up` to rejoin the member with its previous version",
     );
-  const byWrites = await sortedByWrites(cluster, candidates);
+  const byWrites = await sortedByWrites(cluster, preferSameRegion(cluster, joining, candidates));
   const donors = byWrites.slice(0, Math.max(1, byWrites.length - 1));
   // A trailing comma lets Galera fall back to a donor that is not listed.
   return `${donors.join(",")}${allowsAnyDonor ? "," : ""}`;
+}
+
+/** Returns the candidates in the joining member's region, or all of them if it has none. */
+export function preferSameRegion({ spec, leaving }: GaleraContext, { region }: Member, candidates: string[]): string[] {
+  const members = [...spec.members, ...leaving];
+  const local = candidates.filter((name) => members.find((member) => member.name === name)?.region === region);
+  return local.length > 0 ? local : candidates;
 }
 
 /**

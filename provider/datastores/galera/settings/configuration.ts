@@ -8,7 +8,7 @@ import type { UpgradablePackages } from "../../../member/upgrade";
 import type { Member, ClusterSpec } from "../../../planning/spec";
 import { binaryLogSettings } from "./binaryLog";
 import { galeraGroupName, mayKeepLongGaleraGroupName } from "./groupName";
-import { withImpliedProviderOptions } from "./implied";
+import { segmentOf, withImpliedProviderOptions } from "./implied";
 import type { Options } from "../options";
 import { splitProviderOptions } from "./providerOptions";
 import { verbatimOptionLine, formatSettingLine } from "./spelling";
@@ -69,15 +69,19 @@ export const recoveredPositionFile = "/run/datastores/position";
 export const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
 /**
- * Returns a hash of `restartTrigger`, `upgradeTrigger`, `gcacheSize` and `tuning`. The hash goes into the options file,
- * so that a change to any of them restarts the member. Hashing keeps the triggers' values out of the file.
+ * Returns a hash of `restartTrigger`, `upgradeTrigger`, `gcacheSize`, `tuning` and the segment. The hash goes into the
+ * options file, so that a change to any of them restarts the member. Hashing keeps the triggers' values out of the file.
  */
-function restartHash({ restartTrigger, upgradeTrigger, gcacheSize, tuning }: Options): string | undefined {
+function restartHash(
+  { restartTrigger, upgradeTrigger, gcacheSize, tuning }: Options,
+  segment?: number,
+): string | undefined {
   const reasons = [
     restartTrigger,
     gcacheSize && `gcache.size ${gcacheSize}`,
     upgradeTrigger ? `packages ${upgradeTrigger}` : undefined,
     tuning && `tuning ${tuning}`,
+    segment && `segment ${segment}`,
   ].filter((each) => each !== undefined);
   return reasons.length === 0 ? undefined : sha256(reasons.join("\n"));
 }
@@ -104,7 +108,9 @@ export function renderOptionsFile(
   const keepsGroup =
     mayKeepLongGaleraGroupName(spec) && currentLines.has(verbatimOptionLine("wsrep_cluster_name", owner.cluster));
   const gcacheSize = options.gcacheSize ?? tuningProfileOfMember(spec, self.name)?.fromVolume?.["gcache.size"];
+  const segment = segmentOf(self, members);
   const provider = [
+    segment && `gmcast.segment=${segment}`,
     gcacheSize && `gcache.size=${gcacheSize}`,
     ...withImpliedProviderOptions(parts, options).map(([key, value]) => `${key}=${value}`),
   ].filter(Boolean);
@@ -116,7 +122,7 @@ export function renderOptionsFile(
     data: dataPath,
     members,
     provider,
-    restart: restartHash(options),
+    restart: restartHash(options, segment),
     self,
     settings: settings.map(([key, value]) =>
       (currentLines.has(verbatimOptionLine(key, value)) ? verbatimOptionLine : formatSettingLine)(key, value),
