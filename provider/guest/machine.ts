@@ -80,6 +80,8 @@ export interface MachineFacts {
   mtu?: number;
   /** Members that are reachable with small packets, but not with packets of the full MTU. */
   cut: string[];
+  /** The round-trip time to each member in another region, in milliseconds. */
+  roundTrips?: Record<string, number>;
   /**
    * The results of connecting to other members, by member and port: `open`, `refused` (no process listens), `silent`
    * (timed out), or an error message.
@@ -120,7 +122,7 @@ export interface MachineProbeOptions {
   member: Member;
   needs: MachineRequirements;
   /** The other members, and the ports to test on each. */
-  others: { name: string; address: string; ports: number[] }[];
+  others: { name: string; address: string; ports: number[]; region?: string }[];
 }
 
 /** A name that is in no hosts file, so that resolving it tests DNS. */
@@ -137,6 +139,7 @@ function probeScript({ member, needs: requirements, others }: MachineProbeOption
     slowProbes(requirements),
     networkProbes(member),
     ...others.map(peerProbes),
+    ...others.filter(({ region }) => region !== member.region).map(latencyProbe),
     quickProbes(requirements),
   ];
   return parts.join("");
@@ -198,6 +201,11 @@ called() {
 const peerProbes = ({ name, address, ports }: MachineProbeOptions["others"][number]): string =>
   sh`named ${name} & measured ${name} ${address} &
 for port in ${ports.map(String)}; do called ${name} ${address} "$port" & done
+`;
+
+/** Returns a shell command that measures the shortest of three round trips to another member. */
+const latencyProbe = ({ name, address }: MachineProbeOptions["others"][number]): string =>
+  sh`tell rtt.${name} "$(within 3 ping -q -n -c 3 -i 0.2 -W 1 ${address} | sed -nE 's,^(rtt|round-trip) .* = ([0-9.]+)/.*,\\2,p')" &
 `;
 
 /** Returns the probes that finish immediately. The last lines wait for the background probes. */
@@ -291,6 +299,13 @@ const parseSystem = (output: ProbeOutput) => ({
   hostname: parseString(output.hostname),
 });
 
+function parseRoundTrips(output: ProbeOutput): Pick<MachineFacts, "roundTrips"> {
+  const times = entriesWithPrefix(output, "rtt.").filter(([, time]) => time !== "");
+  return times.length === 0
+    ? {}
+    : { roundTrips: Object.fromEntries(times.map(([name, time]) => [name, Number(time)])) };
+}
+
 const parseNetwork = (output: ProbeOutput) => ({
   resolver: output.resolver as MachineFacts["resolver"],
   names: Object.fromEntries(
@@ -298,6 +313,7 @@ const parseNetwork = (output: ProbeOutput) => ({
   ),
   mtu: parseNumber(output.mtu),
   cut: entriesWithPrefix(output, "cut.").map(([name]) => name),
+  ...parseRoundTrips(output),
   calls: parsePortResults(output),
   listeners: Object.fromEntries(
     entriesWithPrefix(output, "listener.").map(([port, listener]) => [port, listener || "an unknown process"]),

@@ -2,6 +2,7 @@ import { selectMembersForPreflight } from "../core/predict";
 import type { Datastore } from "../datastores/datastore";
 import type { RunContext } from "../member/runContext";
 import type { PreflightHost, Severity } from "../member/preflight";
+import { describeRoundTrips } from "../member/preflight/regions";
 import { Refused, errorMessage } from "../errors";
 import { collectPreflightFindings } from "./findings";
 import { observeMachine } from "../guest/machine";
@@ -30,9 +31,10 @@ export async function runPreflightChecks<O, S extends MemberStatus, Action exten
   const requirementsOf = (name: string) => datastore.requirements(options, name);
   // Probe only the ports of new hosts, never those of a running server. Galera has crashed on a connection that sent
   // nothing (MDEV-25068), and a joiner treats any incoming connection as its donor.
-  const probeTargets = members.map(({ name, address }) => ({
+  const probeTargets = members.map(({ name, address, region }) => ({
     name,
     address,
+    region,
     ports: severities[name] ? requirementsOf(name).ports.members : [],
   }));
   const inspectHost = async (member: Member): Promise<PreflightHost[]> => {
@@ -51,11 +53,17 @@ export async function runPreflightChecks<O, S extends MemberStatus, Action exten
       return [];
     }
   };
-  const found = collectPreflightFindings((await Promise.all(members.map(inspectHost))).flat());
+  reportFindings((await Promise.all(members.map(inspectHost))).flat(), log);
+  return true;
+}
+
+/** Logs the measured latencies and every warning, and throws all errors together. */
+function reportFindings(hosts: PreflightHost[], log: (line: string) => void): void {
+  describeRoundTrips(hosts).forEach((line) => log(line));
+  const found = collectPreflightFindings(hosts);
   const withSeverity = (wanted: Severity) => found.filter(({ severity }) => severity === wanted);
   for (const { rule, saw, wayForward } of withSeverity("warning"))
     log(`warning: ${rule}. Seen: ${saw}. Way forward: ${wayForward}.`);
   const errors = withSeverity("error").map(({ rule, saw, wayForward }) => new Refused(rule, saw, wayForward));
   if (errors.length > 0) throw new AggregateError(errors, errors.map(errorMessage).join("\n"));
-  return true;
 }

@@ -9,6 +9,7 @@ import {
   checkDnsResponds,
 } from "./network";
 import { checkAptLock, checkUnattendedUpgrades, checkConflictingServers } from "./packages";
+import { checkRegionLatency } from "./regions";
 import { checkOpenFileLimit, checkMemory, checkRootFileSystem, checkSwappiness, checkDataVolume } from "./resources";
 import {
   checkBootState,
@@ -50,6 +51,7 @@ export const checksForEveryHost: PreflightCheck[] = [
   checkNameResolution,
   checkDnsResponds,
   checkMtu,
+  checkRegionLatency,
   checkSwappiness,
   checkUnattendedUpgrades,
 ];

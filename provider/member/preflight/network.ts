@@ -1,4 +1,4 @@
-import type { PreflightCheck } from "./check";
+import type { PreflightCheck, PreflightHost } from "./check";
 
 /**
  * Checks that a host's hostname equals its member name. A state transfer has to resolve the host's own name, and the
@@ -47,11 +47,20 @@ export const checkDnsResponds: PreflightCheck = ({ sight: status }) => {
   };
 };
 
+const nameWithRegion = ({ name, region }: PreflightHost): string => (region ? `${name} in ${region}` : name);
+
 /**
  * Checks that full-size packets reach the other members, and that all members have the same MTU. Otherwise small
  * packets get through but a state transfer hangs.
  */
-export const checkMtu: PreflightCheck = ({ sight: status }, _, reference) => {
+export const checkMtu: PreflightCheck = ({ sight: status, region }, others, reference) => {
+  const remote = others.filter((other) => other.region !== region && status.cut.includes(other.name));
+  if (remote.length > 0)
+    return {
+      rule: "the link between regions should carry packets as large as the members' MTU",
+      saw: `packets of ${status.mtu} bytes from ${region} do not reach ${remote.map(nameWithRegion).join(", ")}`,
+      wayForward: "lower the MTU of the members' networks to that of the link, with `openstack network set --mtu …`",
+    };
   if (status.cut.length > 0)
     return {
       rule: "the network should carry packets as large as the members' MTU",
@@ -82,17 +91,20 @@ const unreachablePorts = (calls: Record<string, string> = {}): string[] =>
  * Checks that the other members can reach a new host's database ports. No process has to listen yet, because a refused
  * connection also proves that the port is reachable. See "Firewall Settings" in the Galera documentation.
  */
-export const checkPortsReachable: PreflightCheck = ({ name }, others) => {
+export const checkPortsReachable: PreflightCheck = ({ name, region }, others) => {
   const callers = others
-    .map((other) => ({ caller: other.name, closed: unreachablePorts(other.sight.calls[name]) }))
+    .map((other) => ({ caller: other, closed: unreachablePorts(other.sight.calls[name]) }))
     .filter(({ closed }) => closed.length > 0);
   if (callers.length === 0) return undefined;
   return {
     grave: true,
     rule: "cannot use a host whose ports the other members cannot reach",
-    saw: callers.map(({ caller, closed }) => `${caller} cannot reach port ${closed.join(", ")}`).join("; "),
-    wayForward:
-      "allow traffic between the members. Check the security groups of their ports (`openstack port show`) and the guest's firewall (`sudo nft list ruleset`, `sudo ufw status`)",
+    saw: callers
+      .map(({ caller, closed }) => `${nameWithRegion(caller)} cannot reach port ${closed.join(", ")}`)
+      .join("; "),
+    wayForward: callers.every(({ caller }) => caller.region !== region)
+      ? `route the network of ${region} to those of the other regions, in both directions and without NAT`
+      : "allow traffic between the members. Check the security groups of their ports (`openstack port show`) and the guest's firewall (`sudo nft list ruleset`, `sudo ufw status`)",
   };
 };
 

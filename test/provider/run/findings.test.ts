@@ -1,5 +1,6 @@
 import { deepEqual } from "node:assert/strict";
 import { hostRequirements as mongoDbRequirements } from "../../../provider/datastores/mongodb/requirements";
+import { checkRegionLatency } from "../../../provider/member/preflight/regions";
 import { checkProcessor } from "../../../provider/member/preflight/system";
 import { mock } from "node:test";
 import { hostRequirements } from "../../../provider/datastores/galera/requirements";
@@ -357,6 +358,20 @@ describe("preflight findings", () => {
       ["cannot run MongoDB on a processor without AVX", undefined],
     );
     used.add(checkProcessor);
+  });
+
+  it("a slow link between regions, with a smaller MTU", async () => {
+    const hosts = await machines({
+      told: { "db-1": { "rtt.db-2": "120.4", "rtt.db-3": "130", "cut.db-2": "yes" }, "db-2": { "rtt.db-1": "50" } },
+    });
+    const found = collectPreflightFindings(
+      hosts.map((host) => ({ ...host, region: host.name === "db-1" ? "A" : "B" })),
+    );
+    deepEqual(
+      found.map(({ severity, saw }) => `${severity}: ${saw}`),
+      ["warning: db-1: packets of 1450 bytes from A do not reach db-2 in B", "warning: db-1: 120 ms from A to B"],
+    );
+    used.add(checkRegionLatency);
   });
 
   it("has a case for every check", () =>
