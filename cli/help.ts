@@ -112,6 +112,7 @@ JSON output (later versions may add keys, but will not change these):
     "underWay": string|null,  the run that is changing the cluster
     "members": [{
       "name", "address", "role", "state",
+      "region": string,       only if the cluster has regions
       "leaving": boolean,
       "version": string|null,
       "lag": {"words", ...}|null,

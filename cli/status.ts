@@ -13,6 +13,8 @@ import { sh } from "../provider/guest/shell";
 import { mountPoint, readVolumeUsage } from "../provider/guest/volume";
 import type { Outputs } from "../provider/document/inputs";
 import { findPendingServerChanges, storedFlavorsAndImages } from "../provider/cloud/serverUpdater";
+import { pickFields } from "../provider/member/model";
+import { regionProblems } from "./regionProblems";
 import { describeSteps } from "../provider/planning/step";
 import { observeAllMembers } from "../provider/run/reconcile";
 import { memberNamesOf, type Member } from "../provider/planning/spec";
@@ -47,6 +49,8 @@ interface Disk {
 export interface MemberStatus {
   name: string;
   address: string;
+  /** Set if the cluster has `regions`. */
+  region?: string;
   /** Whether the member is still being removed from the cluster. */
   leaving: boolean;
   role: string;
@@ -103,8 +107,10 @@ export async function inspectCluster(
       report,
     ]);
     const underWay = leaseHolders.find(Boolean) ?? null;
+    const statuses = observed.map(({ status }, index) => ({ ...status, ...pickFields(members[index]!, ["region"]) }));
     const wrong = [
       ...observed.flatMap((each) => each.wrong),
+      ...regionProblems(state, (name) => guests.isReached(name)),
       ...clusterProblems(state, next, underWay !== null, where),
       ...backupProblems(state, backups, where),
     ];
@@ -113,7 +119,7 @@ export async function inspectCluster(
       datastore: state.datastore,
       well: wrong.length === 0,
       underWay,
-      members: observed.map(({ status }) => status),
+      members: statuses,
       plan: next.lines,
       warnings: state.warnings ?? [],
       backups,

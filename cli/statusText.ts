@@ -41,7 +41,7 @@ export function formatClusterStatus(
     member.lag?.words ?? "",
     member.disk ? formatDiskUsage(member.disk) : "",
     member.version ?? "",
-    member.address,
+    member.region ? `${member.address} (${member.region})` : member.address,
   ];
   const headings = ["member", "role", "state", "lag", "disk", "version", "address"].map((word) => paint("dim", word));
   const count = members.length === 1 ? "1 member" : `${members.length} members`;
