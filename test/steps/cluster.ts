@@ -47,6 +47,8 @@ export class Cluster {
   private options: object = {};
   /** Further inputs of the following runs, such as `backup`. */
   arguments: object = {};
+  /** The region of each member. A member that is listed here keeps its guest when it leaves the cluster. */
+  regions: Record<string, string> | undefined;
   /** The cluster's name, with which the names of its members must begin. */
   name = "db";
   private inputs: RawProperties | undefined;
@@ -121,12 +123,14 @@ export class Cluster {
    */
   async up(names: string[], options: object = {}): Promise<string> {
     this.options = { ...this.options, ...options };
+    const guests = await Promise.all(names.map((name) => this.guests.get(name) ?? this.boot(name)));
+    const { regions: memberRegions } = this;
     const checked = await lifecycle.check(this.inputs, {
       datastore: this.spec.datastore,
       owner: { ...news.owner, cluster: this.name },
-      members: await Promise.all(names.map((name) => this.guests.get(name) ?? this.boot(name))),
+      members: guests.map((guest) => ({ ...guest, ...(memberRegions && { region: memberRegions[guest.name] }) })),
       options: this.options,
-      servers: { ...news.servers, volumeSize: this.spec.volumeSize ?? 8 },
+      servers: { ...news.servers, volumeSize: this.spec.volumeSize ?? 8, ...(memberRegions && { memberRegions }) },
       access,
       deletionProtection: true,
       ...this.arguments,
@@ -148,7 +152,7 @@ export class Cluster {
       .finally(() => log.restore());
     [this.inputs, this.outputs] = [inputs, unwrapped(outs)];
     equal(this.outputs.status, "ready");
-    for (const name of this.guests.keys()) if (!names.includes(name)) await this.delete(name);
+    for (const name of this.guests.keys()) if (!names.includes(name) && !memberRegions?.[name]) await this.delete(name);
     if (this.client) await this.assertNothingLost();
     return log.calls
       .flatMap((call) => /step \d+\/\d+ (.*?)( \(.*\))?: done in/.exec(call.arguments[0])?.[1] ?? [])
