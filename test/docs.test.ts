@@ -47,6 +47,7 @@ describe("the documentation", () => {
     "examples/production/README.md",
     "examples/python/README.md",
     "examples/redis/README.md",
+    "examples/regions/README.md",
     "examples/vertica/README.md",
     "examples/wrapper/README.md",
     "examples/yaml/README.md",
