@@ -81,7 +81,11 @@ function withFencesFirst(fence: MemberAddOn, handlers: Handlers): Handlers {
     async (cluster, member, step) => {
       if (cluster.addOns?.regions && !fenceUpdates.has(cluster))
         fenceUpdates.set(cluster, updateFences(fence, cluster));
-      await fenceUpdates.get(cluster);
+      await fenceUpdates.get(cluster)?.catch((error: unknown) => {
+        // The run may reconnect and plan again.
+        fenceUpdates.delete(cluster);
+        throw error;
+      });
       await handler(cluster, member, step);
     };
   return Object.fromEntries(Object.entries(handlers).map(([action, handler]) => [action, wrap(handler)]));
