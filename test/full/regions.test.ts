@@ -196,18 +196,6 @@ describe("members in two regions, with the real engine and OpenStack", function 
     await assertNothingIsLeft();
   });
 
-  it("adds a second region to a cluster that had no `regions`", async () => {
-    writeProgram(original.replace(/ {2}regions: .*/, '  allowUnsafe: ["under-three-members"],'));
-    await up("--skip-preview", "--config", "members=1");
-    await sql(outputs.endpoints[0]!, "CREATE DATABASE kept");
-    writeProgram(original);
-    await setSecondRegion({});
-    doesNotMatch(await up("--config", "members=3"), /\d+ (replaced|deleted)/);
-    deepEqual(await sql(outputs.endpoints[1]!, "SHOW DATABASES LIKE 'kept'"), [["kept"]]);
-    await untilHealthy();
-    await pulumi("destroy", "--yes", "--skip-preview");
-  });
-
   it("puts each Redis shard into both regions, and loses no write without one of them", async () => {
     const redis = original.replaceAll("GaleraCluster", "RedisCluster").replace(/ {2}members: .*/, "");
     writeProgram(redis.replace("rootPassword", "password").replace("m1.small", "m1.tiny"));
@@ -237,5 +225,30 @@ describe("members in two regions, with the real engine and OpenStack", function 
     await writer.end();
     await pulumi("destroy", "--yes", "--skip-preview");
     await assertNothingIsLeft();
+  });
+
+  it("adds a second region to a cluster that had no `regions`", async () => {
+    writeProgram(original.replace(/ {2}regions: .*/, '  allowUnsafe: ["under-three-members"],'));
+    await up("--skip-preview", "--config", "members=1");
+    await sql(outputs.endpoints[0]!, "CREATE DATABASE kept");
+    writeProgram(original);
+    await setSecondRegion({});
+    doesNotMatch(await up("--skip-preview", "--config", "members=3"), /\d+ (replaced|deleted)/);
+    deepEqual(await sql(outputs.endpoints[1]!, "SHOW DATABASES LIKE 'kept'"), [["kept"]]);
+    await untilHealthy();
+  });
+
+  it("lets the member of a lost region leave in order if it responds, and forgets a region that is gone", async () => {
+    await setSecondRegion({ lost: true });
+    match(await up("--skip-preview"), /leave orders-2: done/);
+    await cutOff(0);
+    writeProgram(
+      original.replace("  members:", '  without: ["orders-2"],\n  allowUnsafe: ["under-three-members"],\n  members:'),
+    );
+    await up("--skip-preview", "--config", "members=2", "--config", 'regions=[{ "name": "RegionOne" }]');
+    await untilHealthy();
+    await pulumi("destroy", "--yes", "--skip-preview");
+    await cutOffSecondRegion(false);
+    deepEqual(await list("RegionTwo", "volume list -c Name"), ["orders-2"]);
   });
 });
