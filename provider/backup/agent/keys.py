@@ -62,6 +62,19 @@ def create(store: Store, password: str, description: Json) -> None:
     store.put(IDENTITY, {"format": FORMAT, "created": int(time.time()), **description})
 
 
+def discard_if_unused(store: Store) -> bool:
+    """Gives up a folder that an unfinished run created, unless it has any data, backups or logs. Returns whether it did."""
+    names = store.names("plain:")
+    records = [name for name in names if name.startswith(("records/catalog/probe.", "records/catalog/requests/"))]
+    others = [name for name in names if name not in records and not name.startswith("restic/keys/")]
+    if sorted(others) != ["cluster.json", "restic/config"]:
+        return False
+    # The records go first, because the next key could not read them.
+    store.delete("plain:", records)
+    store.delete("plain:", ["cluster.json"])
+    return store.get(IDENTITY) is None
+
+
 def key_id(store: Store, password: str) -> str | None:
     keys = ask_with(store, password, "key", "list", "--json") or []
     return next((key["id"] for key in keys if key["current"]), None)
@@ -87,6 +100,8 @@ def open_store(store: Store, password: str, member_passwords: list[str], descrip
         if key := derive_key(store, known):
             break
     else:
+        if identity and not member_passwords and discard_if_unused(store):
+            return open_store(store, password, [], description)
         raise Refusal(
             "cannot open this cluster's earlier backups with backup.password",
             f"{store.path} has another password, and no member has its key",
