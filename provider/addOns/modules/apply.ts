@@ -1,5 +1,6 @@
 import { posix } from "node:path";
 import { modulesOfMember, type Module } from "../../document/addOns";
+import { waitForApt } from "../../guest/apt";
 import { writeFiles } from "../../guest/files";
 import type { Guest } from "../../guest/guest";
 import { findMissingPackages, installPackages } from "../../guest/packages";
@@ -92,6 +93,8 @@ async function converge(cluster: RunContext, member: Member): Promise<void> {
   const desired = new Map(modulesOfMember(cluster.addOns ?? {}, member.name));
   await guest.run(sh`install -d -m 700 ${folder}`);
   await waitForScript(guest);
+  // A module's script may call apt, which fails while the packages of other features are being installed.
+  await waitForApt(guest, 1800);
   for (const { name, paths, removeScript } of await readApplied(guest)) {
     const module = desired.get(name);
     const kept = paths.filter((path) => Object.hasOwn(module?.files ?? {}, path));
