@@ -39,9 +39,9 @@ export const beginInstallation = (guest: Guest, installation: Installation): Pro
 /** Writes the files, and makes the units use them. */
 export async function activate(guest: Guest, { files, units }: Installation, verb = "restart"): Promise<void> {
   await writeFiles(guest, files);
-  await guest.run(
-    sh`systemctl enable --quiet ${units}; systemctl reset-failed ${units} 2>/dev/null || true; systemctl ${verb} ${units}`,
-  );
+  // For each unit that also has an init script, systemctl would otherwise reload systemd twice more.
+  await guest.run(sh`SYSTEMCTL_SKIP_SYSV=1 systemctl enable --quiet ${units}
+systemctl reset-failed ${units} 2>/dev/null || true; systemctl ${verb} ${units}`);
 }
 
 /** Call this last, because its file proves that all of the installation was done. */
@@ -56,15 +56,20 @@ for unit in ${units}; do
 done
 rm -rf ${paths}; systemctl daemon-reload; rm -rf ${addOnFolderOf(name)}; sync -f /etc`);
 
+interface Timer {
+  description: string;
+  command: string;
+  /** The seconds before the first run. The default is 1. */
+  delay?: number;
+  /** The seconds between two runs. */
+  seconds: number;
+  timeout: string;
+}
+
 /** Returns the files of a timer and of the service that it starts, at a low priority and never two at a time. */
 export const timerFiles = (
   name: string,
-  {
-    description,
-    command,
-    seconds,
-    timeout,
-  }: { description: string; command: string; seconds: number; timeout: string },
+  { description, command, delay = 1, seconds, timeout }: Timer,
 ): Record<string, string> => ({
   [unitPathOf(`${name}.service`)]: `[Unit]
 Description=${description}
@@ -82,7 +87,7 @@ LogLevelMax=notice
 Description=Starts ${name}.service
 
 [Timer]
-OnActiveSec=1
+OnActiveSec=${delay}
 OnUnitInactiveSec=${seconds}
 AccuracySec=1s
 

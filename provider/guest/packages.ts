@@ -148,10 +148,16 @@ export async function installPackages(guest: Guest, packages: string[], seconds 
   if (missing.length > 0) throw await buildAptFailureError(guest, "install", missing);
 }
 
-/** Begins to install packages. A later `installPackages` waits for that, and repeats it if it has failed. */
+/**
+ * Begins to install packages. A later `installPackages` waits for that, and repeats it if it has failed. The caller must
+ * reload systemd and start the packages' services.
+ */
 export async function startInstallingPackages(guest: Guest, packages: string[]): Promise<void> {
   const missing = await findMissingPackages(guest, packages);
-  if (missing.length > 0 && !(await isAptRunning(guest))) await startAptScript(guest, installScript(missing));
+  if (missing.length === 0 || (await isAptRunning(guest))) return;
+  // The database's installation has usually just updated the package lists. SYSTEMD_OFFLINE skips several slow reloads.
+  const withoutUpdate = sh`\nSYSTEMD_OFFLINE=1 ${aptGetCommand} install --no-upgrade ${missing} && exit`;
+  await startAptScript(guest, withoutUpdate + installScript(missing));
 }
 
 /** Returns the script that installs packages. It upgrades nothing, because an upgrade would restart the datastore. */

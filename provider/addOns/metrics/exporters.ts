@@ -80,6 +80,8 @@ function collectorUnitsOf({ intervalSeconds = 15 }: Support): Record<string, str
     ...timerFiles(timers[1], {
       description: "Measures backups, certificates and updates",
       command: `${command} upkeep`,
+      // Backups are scheduled after the metrics, and the first measurement should include them.
+      delay: 20,
       seconds: 300,
       timeout: "600",
     }),
