@@ -69,7 +69,7 @@ const applySteps = ({ addOns }: DesiredClusterState, membersFor: (name: MemberAd
   );
 
 /** The steps after which a member's database has not started yet. */
-const setupActions = ["wait", "fetch", "upgrade-system", "install", "mount", "configure", "clean"];
+export const setupActions = ["wait", "fetch", "upgrade-system", "install", "mount", "configure", "clean"];
 
 /**
  * Gives the features to a new or rebuilt member before the next member goes down. Otherwise a rolling rebuild would end

@@ -1,4 +1,5 @@
 import { Refused } from "../errors";
+import { installUnit } from "../guest/apt";
 import type { Guest } from "../guest/guest";
 import { sh } from "../guest/shell";
 import { isUnitDown, readLastJournalLines, readUnitState } from "../guest/unit";
@@ -39,20 +40,35 @@ export interface Job {
 }
 
 /**
- * Runs a job in a systemd unit, so that it survives a dropped connection and a killed run. If an earlier run has left
- * the same job running, this function waits for that one.
+ * Starts a job in a systemd unit, so that it survives a dropped connection and a killed run. It begins after any
+ * installation of packages. If the same job is already running, this function does nothing.
+ *
+ * With `keepsResult`, a job that has succeeded and whose result is still unread is not repeated either.
  */
-export async function runJob<Result>(guest: Guest, { command, input, description }: Job): Promise<Result> {
+export async function startJob(guest: Guest, { command, input }: Job, keepsResult = false): Promise<void> {
   const text = JSON.stringify({ command, input });
   await guest.run(
     sh`umask 077; install -d -m 711 ${runtimeFolder}; cd ${runtimeFolder}
 read -r id
-[ "$(systemctl show -P ActiveState ${jobUnit})" != activating ] || [ "$(cat job-id 2>/dev/null)" != "$id" ] || exit 0
+if [ "$(cat job-id 2>/dev/null)" = "$id" ]; then
+  [ "$(systemctl show -P ActiveState ${jobUnit})" != activating ] || exit 0
+  ! ${String(keepsResult)} || ! grep -qs '^{"result"' job-result.json || exit 0
+fi
 systemctl stop ${jobUnit} 2>/dev/null || true
 rm -f job-result.json job-progress.json; cat >job.json; echo "$id" >job-id
-systemd-run --quiet --collect --no-block --unit=${jobUnit} --service-type=oneshot -p KillMode=mixed -p OOMPolicy=continue -p LimitNOFILE=524288 ${agentCommand.split(" ")} job`,
+systemd-run --quiet --collect --no-block --unit=${jobUnit} --service-type=oneshot -p After=${installUnit}.service -p KillMode=mixed -p OOMPolicy=continue -p LimitNOFILE=524288 ${agentCommand.split(" ")} job`,
     `${sha256(text)}\n${text}`,
   );
+}
+
+/** Stops any job, and deletes its input and its result, which may contain secrets. */
+export const discardJobScript = sh`systemctl stop ${jobUnit} 2>/dev/null || true
+rm -f ${runtimeFolder}/job.json ${runtimeFolder}/job-result.json`;
+
+/** Starts a job as `startJob` does, and waits for its result. */
+export async function runJob<Result>(guest: Guest, job: Job, keepsResult = false): Promise<Result> {
+  const { command, description } = job;
+  await startJob(guest, job, keepsResult);
   const progress = async () => ({
     "MiB read and written": Number(await guest.probe(sh`cat ${runtimeFolder}/job-progress.json 2>/dev/null || echo 0`)),
   });

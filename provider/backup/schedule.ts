@@ -1,12 +1,13 @@
 import { writeFiles } from "../guest/files";
 import type { Guest } from "../guest/guest";
+import { findMissingPackages } from "../guest/packages";
 import { sh } from "../guest/shell";
 import { mountPoint } from "../guest/volume";
 import { allMemberNames, type RunContext } from "../member/runContext";
-import type { Member } from "../planning/spec";
+import { memberNamesOf, type Member } from "../planning/spec";
 import type { Step } from "../planning/step";
-import { runJob } from "./jobs";
-import { agentCommand, installProgram, programFolder } from "./program";
+import { discardJobScript, runJob, startJob, type Job } from "./jobs";
+import { agentCommand, installProgram, programFiles, programFolder } from "./program";
 import {
   agentSettings,
   checksumFile,
@@ -17,6 +18,7 @@ import {
   storeFolderOf,
   type BackedUpDatastore,
 } from "./settings";
+import { membersWithData } from "./support";
 import { allServices, timerOf, unitFiles, unitPath, workerService } from "./units";
 
 /** The passwords with which members open the store. See agent/keys.py. */
@@ -48,9 +50,8 @@ done`;
 /** Deletes logs that the database no longer writes. */
 const trimLogsScript = `${agentCommand} trim 2>/dev/null || true`;
 
-/** Creates the cluster's folder in the store, or gives it the current password, and proves that it can be written. */
-export async function openStore(datastore: BackedUpDatastore, cluster: RunContext, { name }: Member): Promise<void> {
-  const guest = await cluster.guest(name);
+/** Marks a member's backups as outdated, and returns the job that opens the store. */
+async function prepareOpening(datastore: BackedUpDatastore, cluster: RunContext, guest: Guest): Promise<Job> {
   const { to, password } = cluster.backup!;
   const texts = await Promise.all(
     (await reachableGuests(cluster)).map((each) => each.probe(sh`cat ${settingsFile} 2>/dev/null || true`)),
@@ -58,13 +59,44 @@ export async function openStore(datastore: BackedUpDatastore, cluster: RunContex
   const known = texts.filter(Boolean).map((text) => (JSON.parse(text) as { key: MemberKey }).key.password);
   // Without the checksum, a run that reverts an interrupted change of the password repeats this step.
   await guest.run(sh`install -d -m 700 ${settingsFolder}; rm -f ${checksumFile}; sync -f ${settingsFolder}`);
-  await installProgram(guest, datastore.support);
   const description = { ...cluster.spec.owner, datastore: datastore.name };
-  const key = await runJob<MemberKey>(guest, {
+  return {
     command: "open",
     input: { to, password, folder: storeFolderOf(cluster), memberPasswords: [...new Set(known)], description },
     description: "the backup store",
-  });
+  };
+}
+
+/** The runs that have begun to open the store before the step `open-store`. */
+const earlyOpenings = new WeakSet<RunContext>();
+
+/**
+ * Begins to open the store in the background, on the member that will run `open-store`. That step reads the result, and
+ * repeats the work if it has failed.
+ */
+export async function startOpeningStore(
+  datastore: BackedUpDatastore,
+  cluster: RunContext,
+  { name }: Member,
+): Promise<void> {
+  const { backup, restoreFrom, spec } = cluster;
+  const [opener] = membersWithData(datastore.support, memberNamesOf(spec));
+  // A restore needs the job's unit, and a module may provide the route to the store or its CA.
+  if (!backup || name !== opener || restoreFrom || spec.addOns?.modules.includes(name)) return;
+  const guest = await cluster.guest(name);
+  if ((await findMissingPackages(guest, ["python3"])).length > 0) return;
+  const job = await prepareOpening(datastore, cluster, guest);
+  await writeFiles(guest, programFiles(datastore.support));
+  await startJob(guest, job);
+  earlyOpenings.add(cluster);
+}
+
+/** Creates the cluster's folder in the store, or gives it the current password, and proves that it can be written. */
+export async function openStore(datastore: BackedUpDatastore, cluster: RunContext, { name }: Member): Promise<void> {
+  const guest = await cluster.guest(name);
+  const job = await prepareOpening(datastore, cluster, guest);
+  await installProgram(guest, datastore.support);
+  const key = await runJob<MemberKey>(guest, job, earlyOpenings.has(cluster));
   await guest.write(nextKeyFile, JSON.stringify(key), { mode: "600" });
 }
 
@@ -85,7 +117,7 @@ export async function scheduleBackups(
   // The failures and waits of the previous settings no longer apply.
   await guest.run(
     sh`rm -f ${mountPoint}/.backup/state.json
-systemctl enable --quiet --now ${servicesFor(settings).map(timerOf)}\n` + trimLogsScript,
+systemctl enable --quiet --now ${servicesFor(settings).map(timerOf)}\n` + (cluster.isNew ? "" : trimLogsScript),
   );
   await guest.write(checksumFile, settingsChecksum(settings, cluster.backup!.password), { mode: "600" });
 }
@@ -95,5 +127,5 @@ export async function unscheduleBackups(cluster: RunContext, { name }: Member): 
   const removeFiles = sh`rm -rf ${programFolder} ${mountPoint}/.backup; rm -rf ${settingsFolder}; sync -f /etc`;
   await (
     await cluster.guest(name)
-  ).run([removeUnitsScript, "systemctl daemon-reload", trimLogsScript, removeFiles].join("\n"));
+  ).run([discardJobScript, removeUnitsScript, "systemctl daemon-reload", trimLogsScript, removeFiles].join("\n"));
 }

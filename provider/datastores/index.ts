@@ -18,6 +18,6 @@ const loaded = new Map<string, AnyDatastore>();
 export function datastoreByName(name: string): AnyDatastore {
   if (!Object.hasOwn(loaders, name))
     throw new Error(`unknown datastore ${JSON.stringify(name)}: must be one of ${Object.keys(loaders).join(", ")}`);
-  if (!loaded.has(name)) loaded.set(name, withAddOns(withBackups(name, loaders[name]!())));
+  if (!loaded.has(name)) loaded.set(name, withAddOns(name, withBackups(name, loaders[name]!())));
   return loaded.get(name)!;
 }

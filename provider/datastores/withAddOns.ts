@@ -1,6 +1,6 @@
 import { accountHandlers, setUsersBeforeStart } from "../addOns/accounts/handlers";
 import { accountEditorsOf } from "../addOns/accounts/support";
-import { startInstallingAddOnPackages } from "../addOns/earlyPackages";
+import { EarlyWorkSchedule, startEarlyWork } from "../addOns/earlyWork";
 import { fenceAddOn, updateFences } from "../addOns/fence/fence";
 import { memberAddOnsOf } from "../addOns/memberAddOns";
 import { observeAddOns } from "../addOns/observe";
@@ -51,11 +51,6 @@ function handlersOf(database: AnyDatastore): Handlers {
     ...memberAddOnHandlers(database),
     resize,
     "upgrade-system": resize,
-    async install(cluster, member, step) {
-      await actions.handlers.install!(cluster, member, step);
-      // In a running cluster, a later step could upgrade or reboot the member meanwhile.
-      if (cluster.isNew) await startInstallingAddOnPackages(database, cluster, member);
-    },
     async configure(cluster, member, step) {
       await actions.handlers.configure!(cluster, member, step);
       await setUsersBeforeStart(support.accounts, cluster, member);
@@ -91,9 +86,33 @@ function withFencesFirst(fence: MemberAddOn, handlers: Handlers): Handlers {
   return Object.fromEntries(Object.entries(handlers).map(([action, handler]) => [action, wrap(handler)]));
 }
 
+const schedules = new WeakMap<object, EarlyWorkSchedule>();
+/** The start of the early work before each step. All members of the step wait for it, because they may need apt too. */
+const earlyStarts = new WeakMap<object, Promise<unknown>>();
+
+/** Wraps the handlers so that the members of a new cluster begin their early work between the steps. */
+function withEarlyWork(name: string, { addOns, backup }: AnyDatastore, handlers: Handlers): Handlers {
+  const support = { addOns, backup: { name, support: backup } };
+  const wrap =
+    (handler: Handler): Handler =>
+    async (cluster, member, step) => {
+      // In a running cluster, a later step could upgrade or reboot the member meanwhile.
+      if (cluster.isNew && !earlyStarts.has(step)) {
+        const schedule = schedules.get(cluster) ?? new EarlyWorkSchedule();
+        schedules.set(cluster, schedule);
+        const due = schedule.dueBefore(step);
+        const members = cluster.spec.members.filter((each) => due.includes(each.name));
+        earlyStarts.set(step, Promise.all(members.map((each) => startEarlyWork(support, cluster, each))));
+      }
+      await earlyStarts.get(step);
+      await handler(cluster, member, step);
+    };
+  return Object.fromEntries(Object.entries(handlers).map(([action, handler]) => [action, wrap(handler)]));
+}
+
 /** Returns a datastore that also observes, plans and performs the optional features, such as declared users. */
-export function withAddOns(bare: AnyDatastore): AnyDatastore {
-  const fence = fenceAddOn(({ spec }, { name }) => bare.requirements(spec.options, name).unit);
+export function withAddOns(name: string, bare: AnyDatastore): AnyDatastore {
+  const fence = fenceAddOn(({ spec }, member) => bare.requirements(spec.options, member.name).unit);
   const database = { ...bare, addOns: { ...bare.addOns, regions: fence } };
   const { addOns: support, model, actions } = database;
   const added = handlersOf(database);
@@ -116,7 +135,7 @@ export function withAddOns(bare: AnyDatastore): AnyDatastore {
       ),
     actions: {
       ...actions,
-      handlers: withFencesFirst(fence, { ...actions.handlers, ...added }),
+      handlers: withFencesFirst(fence, withEarlyWork(name, database, { ...actions.handlers, ...added })),
       approval: approvalOf(added, actions.approval),
     },
   };

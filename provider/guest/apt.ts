@@ -3,7 +3,7 @@ import { waitUntil } from "../waiting";
 import type { Guest } from "./guest";
 import { sh } from "./shell";
 
-const installUnit = "datastores-install";
+export const installUnit = "datastores-install";
 
 /** The apt-get command, with the options that every call uses. */
 export const aptGetCommand = [

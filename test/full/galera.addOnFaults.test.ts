@@ -1,7 +1,9 @@
-import { equal, ok } from "node:assert/strict";
+import { equal, ok, rejects } from "node:assert/strict";
 import { mock } from "node:test";
 import { datastoreByName } from "../../provider/datastores";
 import type { Guest } from "../../provider/guest/guest";
+import { until } from "../devcloud/cloud";
+import { password, s3Stores, untilVerified } from "../harness/backups";
 import { Cluster } from "../steps/cluster";
 
 describe("a run that stops in the middle of adding the optional features, on a real MariaDB server", function () {
@@ -10,6 +12,7 @@ describe("a run that stops in the middle of adding the optional features, on a r
   const leftovers = `ls -d /etc/datastores/{endpoint,metrics,modules} /etc/agent.conf 2>/dev/null || true
 ss -Hltn '( sport = 9100 or sport = 9104 )'; ip -o address show | grep /32 || true
 mariadb -N -e "SELECT User FROM mysql.user WHERE User IN ('web', 'datastores-metrics')"`;
+  const jobResult = "/run/datastores/backup/job-result.json";
   after(() => mock.restoreAll());
 
   /** Runs with these arguments, and fails every change after the first `count`. Returns whether the run finished. */
@@ -41,7 +44,33 @@ mariadb -N -e "SELECT User FROM mysql.user WHERE User IN ('web', 'datastores-met
     metrics: () => ({ metrics: true }),
   };
 
-  it("begins with a bare cluster", async () => void (await cluster.up(["db-1"])));
+  /** Begins a new cluster with backups, and fails the run once the store has been opened in the background. */
+  async function failCreation(to: object): Promise<void> {
+    const isOpen = async () => (await cluster.runOn("db-1", `cat ${jobResult} || true`)).startsWith('{"result"');
+    mock.method(datastoreByName("galera").actions.handlers, "verify", async () => {
+      await until("the store to be opened", isOpen);
+      throw new Error("interrupted");
+    });
+    cluster.arguments = { backup: { to, password: "a mistyped password" } };
+    await rejects(cluster.up(["db-1"]), /interrupted/);
+    mock.restoreAll();
+  }
+
+  it("finishes a failed creation with another password for its backups", async () => {
+    const [to] = await s3Stores();
+    await failCreation(to!);
+    cluster.arguments = { backup: { to, password } };
+    await cluster.up(["db-1"]);
+    await untilVerified(cluster);
+    await cluster.loseEverything();
+  });
+
+  it("finishes a failed creation without backups, and leaves no key on the member", async () => {
+    await failCreation((await s3Stores())[0]!);
+    cluster.arguments = {};
+    await cluster.up(["db-1"]);
+    equal(await cluster.runOn("db-1", `ls -d ${jobResult} /etc/datastores/backup 2>/dev/null || true`), "");
+  });
 
   for (const [name, features] of Object.entries(featuresOf))
     it(`can be reverted after each change of ${name}, and repeated`, async () => {
