@@ -60,9 +60,11 @@ async function prepareOpening(datastore: BackedUpDatastore, cluster: RunContext,
   // Without the checksum, a run that reverts an interrupted change of the password repeats this step.
   await guest.run(sh`install -d -m 700 ${settingsFolder}; rm -f ${checksumFile}; sync -f ${settingsFolder}`);
   const description = { ...cluster.spec.owner, datastore: datastore.name };
+  const membership = { members: memberNamesOf(cluster.spec), hasLostRegion: cluster.spec.lost !== undefined };
+  const memberPasswords = [...new Set(known)];
   return {
     command: "open",
-    input: { to, password, folder: storeFolderOf(cluster), memberPasswords: [...new Set(known)], description },
+    input: { to, password, folder: storeFolderOf(cluster), memberPasswords, description, ...membership },
     description: "the backup store",
   };
 }

@@ -2,7 +2,9 @@ import { deepEqual, doesNotMatch, equal, match, notEqual, ok, rejects } from "no
 import { setTimeout as sleep } from "node:timers/promises";
 import { createConnection } from "mysql2/promise";
 import { exec } from "../../devcloud";
+import { agentCommand } from "../../provider/backup/program";
 import { until } from "../devcloud/cloud";
+import { listBackups, password as backupPassword, runAgent, s3Stores, untilReport, untilVerified } from "../harness/backups";
 import { Client } from "../harness/galera/client";
 import { absent, Cluster, numbered } from "../steps/cluster";
 
@@ -14,6 +16,7 @@ describe("a Galera cluster that loses the region with its majority, on real gues
   });
   const [near, far] = [numbered(2), ["db-3", "db-4", "db-5"]];
   const addresses: Record<string, string> = {};
+  let backup: object;
   const sql = (statements: string, name = "db-1") =>
     cluster.runOn(name, "mariadb -N -B", `SET wsrep_sync_wait = 1; ${statements}`);
   const uuidOf = (name: string) => sql("SHOW STATUS LIKE 'wsrep_cluster_state_uuid'", name);
@@ -29,13 +32,14 @@ describe("a Galera cluster that loses the region with its majority, on real gues
   }
   function upWithoutFarRegion(acceptDataLoss?: string[]) {
     const lostAddresses = Object.fromEntries(far.map((name) => [name, addresses[name]]));
-    cluster.arguments = { regions: { lost: ["far"], acceptDataLoss }, lostAddresses, forget: far };
+    cluster.arguments = { regions: { lost: ["far"], acceptDataLoss }, lostAddresses, forget: far, backup };
     return cluster.up(near);
   }
 
   it("begins with two members in one region and three in the other", async () => {
     cluster.regions = Object.fromEntries(numbered(5).map((name) => [name, near.includes(name) ? "near" : "far"]));
-    cluster.arguments = { regions: {} };
+    backup = { to: (await s3Stores())[0], password: backupPassword };
+    cluster.arguments = { regions: {}, backup };
     await cluster.up(numbered(5));
     for (const { name, address } of cluster.state.members) addresses[name] = address;
     const client = await Client.start({ ...cluster.access, endpoints: cluster.access.endpoints.slice(0, 2) });
@@ -44,6 +48,7 @@ describe("a Galera cluster that loses the region with its majority, on real gues
       absent(ids, (await sql("SELECT id FROM written.rows_")).split("\n").map(Number)),
     );
     cluster.writer.patience = 3000;
+    await untilVerified(cluster);
   });
 
   it("ignores a message to its fence that lacks the cluster's key", async () => {
@@ -72,8 +77,23 @@ describe("a Galera cluster that loses the region with its majority, on real gues
     equal(await upWithoutFarRegion(["far"]), "");
   });
 
-  it("stops a returning member within 3 s, and never starts one that boots", async () => {
+  it("takes no backup and no log from the lost region, which can still reach the store", async () => {
+    const setTimers = (verb: string) =>
+      Promise.all(near.map((name) => cluster.runOn(name, `systemctl ${verb} datastores-backup.{timer,service}`)));
+    await untilReport(cluster, "a backup", ({ backups }) => backups.at(-1)!.reason === "lost region", { isHealthy: false });
     await setSshBlocked(false);
+    await setTimers("stop");
+    await cluster.runOn("db-5", `${agentCommand} request`, JSON.stringify({ reason: "manual", skip: [] }));
+    await writeInFarRegion("db-5", 5);
+    for (const service of ["ship-logs", "backup"] as const) await runAgent(cluster, service, far);
+    await runAgent(cluster, "ship-logs");
+    const { isBackupPending, problems } = await listBackups(cluster);
+    deepEqual({ isBackupPending, problems }, { isBackupPending: true, problems: [] });
+    await setTimers("start --no-block");
+    await untilReport(cluster, "the requested backup", (report) => !report.isBackupPending);
+  });
+
+  it("stops a returning member within 3 s, and never starts one that boots", async () => {
     // With its fence stopped, db-5 learns nothing before the boot.
     const reboot = "systemd-run --quiet --on-active=1 --timer-property=AccuracySec=10ms systemctl reboot";
     await cluster.runOn("db-5", `systemctl stop datastores-fence; nft delete table ip cut; ${reboot}`);
@@ -90,10 +110,13 @@ describe("a Galera cluster that loses the region with its majority, on real gues
   });
 
   it("lets the region rejoin, and keeps its diverged data on its volumes", async () => {
-    cluster.arguments = { regions: {} };
+    cluster.arguments = { regions: {}, backup };
     match(await cluster.up(numbered(5)), /clean db-3 db-4 db-5; join db-3/);
     deepEqual([await sql("SELECT id FROM written.far", "db-3"), await uuidOf("db-3")], ["1", await uuidOf("db-1")]);
     ok(await cluster.runOn("db-3", "ls /var/lib/datastore/mysql.*/written/far.ibd"));
     equal(await cluster.up(numbered(5)), "");
+    await runAgent(cluster, "ship-logs");
+    equal(await cluster.runOn("db-5", "grep -c 'isStandby.: false' /var/lib/datastore/.backup/shipping.json"), "1");
+    deepEqual((await listBackups(cluster)).problems, []);
   });
 });

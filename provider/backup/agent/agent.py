@@ -34,5 +34,13 @@ class Agent:
         self.store = Store(self.settings["to"], self.settings["folder"], self.settings["key"])
         self.database = Database(self.settings)
 
+    def is_listed(self) -> bool:
+        """
+        Checks whether the last run counted this member as part of the cluster. A region that was given up may still
+        reach the store, and its backups and logs must not take the place of the cluster's.
+        """
+        record = catalog.get(self.store, "members")
+        return record is None or self.member in record["names"]
+
     def load_catalog(self, mirror: Path | None = None) -> Catalog:
         return catalog.load(self.store, mirror or Path(self.store.private.name, "catalog"))

@@ -63,9 +63,9 @@ def create(store: Store, password: str, description: Json) -> None:
 
 
 def discard_if_unused(store: Store) -> bool:
-    """Gives up a folder that an unfinished run created, unless it has any data, backups or logs. Returns whether it did."""
+    """Gives up a folder that an unfinished run created, unless it has data, backups or logs. Returns whether it did."""
     names = store.names("plain:")
-    records = [name for name in names if name.startswith(("records/catalog/probe.", "records/catalog/requests/"))]
+    records = [name for name in names if name.startswith(("records/catalog/members.", "records/catalog/requests/"))]
     others = [name for name in names if name not in records and not name.startswith("restic/keys/")]
     if sorted(others) != ["cluster.json", "restic/config"]:
         return False

@@ -28,14 +28,17 @@ from watchdog import Watchdog
 
 
 def open_store(job: Json) -> Json:
-    """Prepares the store, proves that it can be written, and asks for the first backup."""
+    """Prepares the store, records which members may write to it, and asks for a backup if none can be relied on."""
     store = Store(job["to"], job["folder"])
     key = keys.open_store(store, job["password"], job["memberPasswords"], job["description"])
     store = store.with_key(key)
-    catalog.put(store, "probe", {})
+    catalog.put(store, "members", {"names": job["members"]})
     records = catalog.load(store, Path(store.private.name, "catalog"))
     if not records.backups and not records.below("requests"):
         request_backup(store, records, "first")
+    elif job["hasLostRegion"]:
+        # The newest backup may be from that region, and the cluster may have begun a new history without it.
+        request_backup(store, records, "lost region")
     return key
 
 

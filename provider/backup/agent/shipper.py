@@ -57,7 +57,7 @@ def keep_trimming(agent: Agent, state: Json) -> None:
 def upload_new_logs(agent: Agent, state: Json) -> None:
     store, folder = agent.store, f"shipping/{agent.part}"
     heartbeats = catalog.load(store, files.WORK / "heartbeats", folder).below(folder)
-    state["isStandby"] = not is_my_turn(agent.settings, agent.part, heartbeats, time.time())
+    state["isStandby"] = not (is_my_turn(agent.settings, agent.part, heartbeats, time.time()) and agent.is_listed())
     if state["isStandby"]:
         return
 

@@ -88,7 +88,8 @@ class Worker:
                 self.agent.database.check_ready()
         except Failure:
             return False
-        return True
+        with self.recording("store"):
+            return self.agent.is_listed()
 
     def check_for_gap(self, records: Catalog) -> bool:
         settings = self.agent.settings

@@ -6,7 +6,7 @@ UNUSED = [
     "cluster.json",
     "restic/config",
     "restic/keys/1a",
-    "records/catalog/probe.json.bin",
+    "records/catalog/members.json.bin",
     "records/catalog/requests/20270115T000000Z.json.bin",
 ]
 
