@@ -4,7 +4,14 @@ import { createConnection } from "mysql2/promise";
 import { exec } from "../../devcloud";
 import { agentCommand } from "../../provider/backup/program";
 import { until } from "../devcloud/cloud";
-import { listBackups, password as backupPassword, runAgent, s3Stores, untilReport, untilVerified } from "../harness/backups";
+import {
+  listBackups,
+  password as backupPassword,
+  runAgent,
+  s3Stores,
+  untilReport,
+  untilVerified,
+} from "../harness/backups";
 import { Client } from "../harness/galera/client";
 import { absent, Cluster, numbered } from "../steps/cluster";
 
@@ -80,7 +87,9 @@ describe("a Galera cluster that loses the region with its majority, on real gues
   it("takes no backup and no log from the lost region, which can still reach the store", async () => {
     const setTimers = (verb: string) =>
       Promise.all(near.map((name) => cluster.runOn(name, `systemctl ${verb} datastores-backup.{timer,service}`)));
-    await untilReport(cluster, "a backup", ({ backups }) => backups.at(-1)!.reason === "lost region", { isHealthy: false });
+    await untilReport(cluster, "a backup", ({ backups }) => backups.at(-1)!.reason === "lost region", {
+      isHealthy: false,
+    });
     await setSshBlocked(false);
     await setTimers("stop");
     await cluster.runOn("db-5", `${agentCommand} request`, JSON.stringify({ reason: "manual", skip: [] }));
