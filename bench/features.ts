@@ -1,58 +1,91 @@
 import { join } from "node:path";
+import execa from "execa";
 import type { Stack } from "../demo/stack";
+import { waitUntil } from "../provider/waiting";
 import { s3Stores } from "../test/harness/backups";
 import type { Engine } from "../tools/engine";
 import { measure, median, table } from "./measure";
 import { estimateRatio, formatRatio } from "./ratio";
 import { createStack } from "./stacks";
 
-const [rounds, previewsPerRound] = [3, 3];
+const [creationPairs, previewPairs] = [5, 15];
 
 type Variant = "bare" | "full";
-
-/** The seconds that one cluster took. */
-interface Sample {
-  create: number;
-  preview: number;
-}
+type Seconds = Record<Variant, number[]>;
 
 /** Compares a bare cluster with one that has users, an endpoint, metrics and backups. */
 export async function features(engine: Engine, folder: string): Promise<string> {
-  const samples: Record<Variant, Sample[]> = { bare: [], full: [] };
   const [store] = await s3Stores();
-  for (let round = 0; round < rounds; round++)
-    for (const variant of round % 2 === 0 ? (["bare", "full"] as const) : (["full", "bare"] as const)) {
-      const stack = await createStack("ours", engine, join(folder, "features"), { clusters: 1, members: 3 });
-      if (variant === "full")
-        await stack.pulumi(["config", "set", "--secret", "backupStore"], {
-          stdin: "pipe",
-          input: JSON.stringify(store),
-        });
-      samples[variant].push(await measureOnce(stack, `round ${round + 1}, ${variant}`));
-      await stack.pulumi(["destroy", "--yes", "--skip-preview", "--remove"]);
+  const create = (name: Variant) => createStack("ours", engine, join(folder, name), { clusters: 1, members: 3, name });
+  const stacks = { bare: await create("bare"), full: await create("full") };
+  await stacks.full.pulumi(["config", "set", "--secret", "backupStore"], {
+    stdin: "pipe",
+    input: JSON.stringify(store),
+  });
+
+  // The warm-up's clusters run together, so that the members take the same share of the cores from both previews.
+  for (const stack of Object.values(stacks)) await timeCreation(stack);
+  await waitForFirstBackup(stacks.full);
+  const previews = await timePairs(previewPairs, (variant) => timePreview(stacks[variant]));
+  for (const stack of Object.values(stacks)) await destroy(stack);
+
+  const creations = await timePairs(creationPairs, async (variant) => {
+    const seconds = await timeCreation(stacks[variant]);
+    await destroy(stacks[variant]);
+    return seconds;
+  });
+  return formatReport(creations, previews);
+}
+
+/** Alternates the order of the variants, because the machine's speed drifts. */
+async function timePairs(count: number, time: (variant: Variant) => Promise<number>): Promise<Seconds> {
+  const seconds: Seconds = { bare: [], full: [] };
+  for (let pair = 0; pair < count; pair++)
+    for (const variant of pair % 2 === 0 ? (["bare", "full"] as const) : (["full", "bare"] as const)) {
+      seconds[variant].push(await time(variant));
+      console.error(`pair ${pair + 1}, ${variant}: ${seconds[variant][pair]!.toFixed(1)} s`);
     }
-  return formatReport(samples);
+  return seconds;
 }
 
-async function measureOnce({ pulumi }: Stack, label: string): Promise<Sample> {
-  const { seconds: create, lines } = await measure(pulumi(["up", "--yes", "--skip-preview"]));
+async function timeCreation({ pulumi }: Stack): Promise<number> {
+  const { seconds, lines } = await measure(pulumi(["up", "--yes", "--skip-preview"]));
   const steps = new Set(lines.flatMap(({ line }) => /step \d+\/\d+ .*: done in .*/.exec(line) ?? []));
-  const previews: number[] = [];
-  for (let run = 0; run < previewsPerRound; run++)
-    previews.push((await measure(pulumi(["preview", "--expect-no-changes"]))).seconds);
-  const preview = median(previews);
-  console.error([...steps, `${label}: ${create.toFixed(1)} s, preview ${preview.toFixed(1)} s`].join("\n"));
-  return { create, preview };
+  console.error([...steps].join("\n"));
+  return seconds;
 }
 
-function formatReport({ bare, full }: Record<Variant, Sample[]>): string {
-  const ratioOf = (key: keyof Sample) => estimateRatio(full.map((sample, round) => sample[key] / bare[round]![key]));
-  const list = (samples: Sample[], key: keyof Sample) => samples.map((sample) => sample[key].toFixed(1)).join(", ");
-  const rows = Object.entries({ bare, full }).map(([name, all]) => [name, list(all, "create"), list(all, "preview")]);
+const timePreview = async ({ pulumi }: Stack): Promise<number> =>
+  (await measure(pulumi(["preview", "--expect-no-changes"]))).seconds;
+
+const destroy = ({ pulumi }: Stack): Promise<unknown> => pulumi(["destroy", "--yes", "--skip-preview"]);
+
+/** The members take and verify their first backup by themselves, on the cores that the previews need. */
+const waitForFirstBackup = ({ program, env }: Stack): Promise<void> =>
+  waitUntil("a verified backup", { seconds: 600, every: 10_000 }, async () => {
+    const command = [join(__dirname, "../dist/cli/main.js"), "backups"];
+    const { all = "" } = await execa("node", command, {
+      cwd: program,
+      env,
+      extendEnv: false,
+      reject: false,
+      all: true,
+    });
+    return / yes /.test(all) || all;
+  });
+
+function formatReport(creations: Seconds, previews: Seconds): string {
+  const ratioOf = ({ bare, full }: Seconds) => estimateRatio(full.map((seconds, pair) => seconds / bare[pair]!));
+  const rows = (["bare", "full"] as const).map((variant) => [
+    variant,
+    median(creations[variant]),
+    creations[variant].map((seconds) => seconds.toFixed(1)).join(", "),
+    median(previews[variant]),
+  ]);
   return `### The cost of the optional features
 
-${table(["cluster", "creation, seconds", "preview without changes, seconds"], rows)}
+${table(["cluster", "median creation, seconds", "each creation, seconds", "median preview, seconds"], rows)}
 
-${formatRatio("Creation", ratioOf("create"), 1.25)}
-${formatRatio("Preview", ratioOf("preview"), 1.1)}`;
+${formatRatio("Creation", ratioOf(creations), 1.25)}
+${formatRatio("Preview", ratioOf(previews), 1.1)}`;
 }

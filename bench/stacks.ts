@@ -11,14 +11,14 @@ export type Variant = "plain" | "ours";
 /** Returns the order of the variants in a round. It alternates, because the machine's speed drifts. */
 export const variantOrder = (round: number): Variant[] => (round % 2 === 0 ? ["plain", "ours"] : ["ours", "plain"]);
 
-/** Creates a stack of one variant in its own folder below `folder`. */
+/** Creates a stack of one variant in its own folder below `folder`. Stacks that exist together need different names. */
 export async function createStack(
   kind: Variant,
   engine: Engine,
   folder: string,
-  { clusters, members }: { clusters: number; members: number },
+  { clusters, members, name = "bench" }: { clusters: number; members: number; name?: string },
 ): Promise<Stack> {
-  const found = await stack(engine, join(__dirname, kind), join(folder, kind), "bench");
+  const found = await stack(engine, join(__dirname, kind), join(folder, kind), name);
   const made: Stack = { ...found, pulumi: (args, options) => startInterruptible(() => found.pulumi(args, options)) };
   const { stdout: publicKey } = await execa("ssh-keygen", ["-y", "-f", made.keyFile]);
   const text = (values: Record<string, string | number>) =>

@@ -9,7 +9,7 @@ const features = store && {
   users: { web: { access: { shop: "write" as const } }, reports: { access: { shop: "read" as const } } },
   endpoint: {},
   metrics: { allowedCidrs: ["198.18.0.0/15"] },
-  backup: { to: store, password: "the password of a benchmark" },
+  backup: { to: store, password: "the password of a benchmark", final: false },
 };
 
 const clusters = Array.from(
