@@ -9,6 +9,7 @@ import { cutOffSecondRegion, exec, upWithSecondRegion } from "../../devcloud";
 import { until } from "../devcloud/cloud";
 import { useExample } from "../harness/example";
 import { Client } from "../harness/galera/client";
+import { killWhen } from "../harness/kill";
 import { Client as RedisClient } from "../harness/redis/client";
 import { Writer } from "../harness/writer";
 import { absent } from "../steps/cluster";
@@ -57,6 +58,8 @@ describe("members in two regions, with the real engine and OpenStack", function 
       connection.destroy();
     }
   }
+  const missingRows = async (ids: number[]) =>
+    absent(ids, (await sql(outputs.endpoints.at(-1)!, "SELECT id FROM written.rows_")).flat() as number[]);
 
   /** Prints how the client fared during an operation, and checks that no acknowledged write is missing. */
   async function measure(title: string, operation: () => Promise<unknown>): Promise<void> {
@@ -71,6 +74,7 @@ describe("members in two regions, with the real engine and OpenStack", function 
     );
     deepEqual(lost, []);
   }
+  const killAfterFirstJoin = () => killWhen(example, (output) => /join orders-2.*: done/.test(output), 15);
   const cutOff = (seconds: number) => cutOffSecondRegion(true).then(() => sleep(seconds * 1000));
   const untilHealthy = () => until("a healthy cluster", async () => (await cli("status")).includes("all healthy"), 180);
 
@@ -130,8 +134,7 @@ describe("members in two regions, with the real engine and OpenStack", function 
     doesNotMatch(await pulumi("preview", "--refresh", "--expect-no-changes"), /\[orders\] \w/);
     writer = new Writer(await Client.start({ ...outputs, password: outputs.rootPassword }));
     writer.patience = 3000;
-    missing = async (ids) =>
-      absent(ids, (await sql(outputs.endpoints.at(-1)!, "SELECT id FROM written.rows_")).flat() as number[]);
+    missing = missingRows;
   });
 
   it("grows, with donors from the same region", async () => {
@@ -227,15 +230,51 @@ describe("members in two regions, with the real engine and OpenStack", function 
     await assertNothingIsLeft();
   });
 
-  it("adds a second region to a cluster that had no `regions`", async () => {
-    writeProgram(original.replace(/ {2}regions: .*/, '  allowUnsafe: ["under-three-members"],'));
+  it("goes back from a killed run that added `regions`, by listing only the first region", async () => {
+    const withOneMember = (text: string) => text.replace("  members:", '  allowUnsafe: ["under-three-members"],\n$&');
+    const withoutRegions = withOneMember(original.replace(/ {2}regions: .*/, ""));
+    writeProgram(withoutRegions);
     await up("--skip-preview", "--config", "members=1");
-    await sql(outputs.endpoints[0]!, "CREATE DATABASE kept");
+    writer = new Writer(await Client.start({ ...outputs, password: outputs.rootPassword }));
+    missing = missingRows;
     writeProgram(original);
     await setSecondRegion({});
-    doesNotMatch(await up("--skip-preview", "--config", "members=3"), /\d+ (replaced|deleted)/);
-    deepEqual(await sql(outputs.endpoints[1]!, "SHOW DATABASES LIKE 'kept'"), [["kept"]]);
+    await pulumi("config", "set", "members", "3");
+    await killAfterFirstJoin();
+    writeProgram(withoutRegions);
+    await rejects(
+      up("--skip-preview", "--config", "members=1"),
+      /cannot be removed\. To use one region, list only that region/,
+    );
+    writeProgram(withOneMember(original));
+    await measure("a killed run is reverted", () => up("--config", 'regions=[{ "name": "RegionOne" }]'));
+    deepEqual(await list("RegionTwo", "server list -c Name"), []);
     await untilHealthy();
+  });
+
+  it("adds the second region, in a run that is killed and repeated", async () => {
+    writeProgram(original);
+    await setSecondRegion({});
+    await pulumi("config", "set", "members", "3");
+    await measure("grow from 1 to 3, killed and run again", async () => {
+      await killAfterFirstJoin();
+      doesNotMatch(await up("--skip-preview"), /\d+ (replaced|deleted)/);
+    });
+    await untilHealthy();
+  });
+
+  it("returns by itself after a reboot of all members", async () => {
+    const members = ["orders-1", "orders-2", "orders-3"];
+    const onEach = (command: string) => Promise.all(members.map((name) => cli("ssh", name, "--", command)));
+    const startsOf = () => onEach("systemctl show -P InvocationID mariadb");
+    const before = await startsOf();
+    await measure("all members reboot", async () => {
+      await onEach("sudo systemd-run --quiet --on-active=5 --timer-property=AccuracySec=10ms systemctl reboot");
+      await sleep(20_000);
+      await untilHealthy();
+    });
+    for (const start of await startsOf()) ok(!before.includes(start));
+    await writer!.end();
   });
 
   it("lets the member of a lost region leave in order if it responds, and forgets a region that is gone", async () => {

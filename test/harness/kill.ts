@@ -4,24 +4,28 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Stack } from "../../demo/stack";
 
 /**
- * Runs `pulumi up`, and sends SIGKILL to it and to all its children once a step has ended `times` times, as the end of a
- * CI runner does. Then runs `pulumi cancel`. Fails if the run ends before it is killed.
+ * Runs `pulumi up`, and sends SIGKILL to it and to all its children once `isDue` accepts its output, as the end of a CI
+ * runner does. Then runs `pulumi cancel`. Fails if the run ends before it is killed.
  */
-export async function killAfter(stack: Stack, step: string, times: number, runMinutes: number): Promise<void> {
-  const before = endedSteps(stack).length;
-  const isDue = () =>
-    endedSteps(stack)
-      .slice(before)
-      .filter((line) => line.startsWith(`${step} `)).length >= times;
+export async function killWhen(stack: Stack, isDue: (output: string) => boolean, runMinutes: number): Promise<void> {
   const run = stack.pulumi(["up", "--yes", "--skip-preview"], { reject: false, all: true, detached: true });
+  let output = "";
+  run.all!.on("data", (part: Buffer) => (output += part.toString()));
   const deadline = Date.now() + runMinutes * 60_000;
-  while (!isDue() && run.exitCode === null && run.signalCode === null && Date.now() < deadline) await sleep(20);
+  while (!isDue(output) && run.exitCode === null && run.signalCode === null && Date.now() < deadline) await sleep(20);
   await killSession(run.pid!);
   const { signal, all } = await run;
-  ok(isDue(), `the run did not finish the step ${step} ${times} times:\n${all}`);
+  ok(isDue(output), `the run did not reach the point at which it was to be killed:\n${all}`);
   equal(signal, "SIGKILL", `the run ended before it was killed:\n${all}`);
-  console.log(`        killed after: ${endedSteps(stack).slice(before).join("; ")}`);
   await stack.pulumi(["cancel", "--yes"]);
+}
+
+/** Kills a run once `probe.js` has recorded the end of a step `times` times. */
+export async function killAfter(stack: Stack, step: string, times: number, runMinutes: number): Promise<void> {
+  const before = endedSteps(stack).length;
+  const ended = () => endedSteps(stack).slice(before);
+  await killWhen(stack, () => ended().filter((line) => line.startsWith(`${step} `)).length >= times, runMinutes);
+  console.log(`        killed after: ${ended().join("; ")}`);
 }
 
 /** Returns the steps that runs of this stack have finished, as `probe.js` records them. */
