@@ -26,7 +26,8 @@ export async function startEarlyWork(
 
 /**
  * Decides when the members of a new cluster begin their early work: while they wait for other members, and never while
- * their own database first starts, because it would take CPU time from that.
+ * their own database first starts, because it would take CPU time from that. The work often outlasts a step, so the
+ * member that starts next waits too.
  */
 export class EarlyWorkSchedule {
   private waiting: string[] = [];
@@ -36,7 +37,8 @@ export class EarlyWorkSchedule {
   dueBefore({ do: action, on }: Step): string[] {
     if (action === "install") this.waiting.push(...on);
     if (setupActions.includes(action)) return [];
-    const due = this.waiting.filter((name) => this.started.has(name) || !on.includes(name));
+    const [, ...later] = this.waiting.filter((name) => !this.started.has(name) && !on.includes(name));
+    const due = this.waiting.filter((name) => this.started.has(name) || later.includes(name));
     this.waiting = this.waiting.filter((name) => !due.includes(name));
     for (const name of on) this.started.add(name);
     return [...new Set(due)];
