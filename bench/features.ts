@@ -4,11 +4,11 @@ import type { Stack } from "../demo/stack";
 import { waitUntil } from "../provider/waiting";
 import { s3Stores } from "../test/harness/backups";
 import type { Engine } from "../tools/engine";
-import { measure, median, table } from "./measure";
+import { measureTime, median, table } from "./measure";
 import { estimateRatio, formatRatio } from "./ratio";
 import { createStack } from "./stacks";
 
-const [creationPairs, previewPairs] = [5, 15];
+const [creationPairs, previewPairs] = [5, 25];
 
 type Variant = "bare" | "full";
 type Seconds = Record<Variant, number[]>;
@@ -49,14 +49,21 @@ async function timePairs(count: number, time: (variant: Variant) => Promise<numb
 }
 
 async function timeCreation({ pulumi }: Stack): Promise<number> {
-  const { seconds, lines } = await measure(pulumi(["up", "--yes", "--skip-preview"]));
-  const steps = new Set(lines.flatMap(({ line }) => /step \d+\/\d+ .*: done in .*/.exec(line) ?? []));
-  console.error([...steps].join("\n"));
+  const { seconds, lines } = await measureTime(pulumi(["up", "--yes", "--skip-preview"]));
+  // Pulumi repeats the log at the end of its output.
+  const progress = lines.slice(
+    0,
+    lines.findIndex(({ line }) => line.startsWith("Diagnostics:")),
+  );
+  for (const { at, line } of progress) {
+    const [milestone] = /(Instance|VolumeAttach) \S+ created .*|plan:|step \d+\/\d+ .*: done in .*/.exec(line) ?? [];
+    if (milestone) console.error(`${at.toFixed(1)} s: ${milestone}`);
+  }
   return seconds;
 }
 
 const timePreview = async ({ pulumi }: Stack): Promise<number> =>
-  (await measure(pulumi(["preview", "--expect-no-changes"]))).seconds;
+  (await measureTime(pulumi(["preview", "--expect-no-changes"]))).seconds;
 
 const destroy = ({ pulumi }: Stack): Promise<unknown> => pulumi(["destroy", "--yes", "--skip-preview"]);
 

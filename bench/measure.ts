@@ -9,8 +9,8 @@ export interface Measurement {
   lines: { at: number; line: string }[];
 }
 
-/** Waits for a process to end and measures its time and memory. */
-export async function measure(child: execa.ExecaChildProcess): Promise<Measurement> {
+/** Waits for a process to end, and measures its time. */
+export async function measureTime(child: execa.ExecaChildProcess): Promise<Omit<Measurement, "mebibytes">> {
   const began = process.hrtime.bigint();
   const since = () => Number(process.hrtime.bigint() - began) / 1e9;
   const lines: Measurement["lines"] = [];
@@ -20,13 +20,18 @@ export async function measure(child: execa.ExecaChildProcess): Promise<Measureme
     rest = last;
     lines.push(...whole.reverse().map((line) => ({ at: since(), line })));
   });
+  await child;
+  return { seconds: since(), lines };
+}
+
+/** Measures the time and the memory of a process. Sampling the memory takes CPU time from the process. */
+export async function measure(child: execa.ExecaChildProcess): Promise<Measurement> {
   let mebibytes = 0;
   const sampler = setInterval(() => {
     mebibytes = Math.max(mebibytes, memoryOf(child.pid!));
   }, 250);
   try {
-    await child;
-    return { seconds: since(), mebibytes, lines };
+    return { ...(await measureTime(child)), mebibytes };
   } finally {
     clearInterval(sampler);
   }
