@@ -63,10 +63,14 @@ export function planWithAddOns(input: AddOnPlanInput, planDatabase: Planner): St
 const stepsFor = (name: MemberAddOnName, verb: "apply" | "remove", on: string[]): Step[] =>
   (name === "modules" ? sequentialSteps : parallelSteps)(memberAddOnActions[name][verb], on);
 
-const applySteps = ({ addOns }: DesiredClusterState, membersFor: (name: MemberAddOnName) => string[]): Step[] =>
-  memberAddOnNames.flatMap((name) =>
-    stepsFor(name, "apply", addOns?.[name].filter((member) => membersFor(name).includes(member)) ?? []),
-  );
+/** The endpoint is verified last, so that the other features are installed while the members elect its holder. */
+function applySteps({ addOns }: DesiredClusterState, membersFor: (name: MemberAddOnName) => string[]): Step[] {
+  const on = (name: MemberAddOnName) => addOns?.[name].filter((member) => membersFor(name).includes(member)) ?? [];
+  return [
+    ...memberAddOnNames.flatMap((name) => stepsFor(name, "apply", on(name))),
+    ...parallelSteps("verify-endpoint", on("endpoint")),
+  ];
+}
 
 /** The steps after which a member's database has not started yet. */
 export const setupActions = ["wait", "fetch", "upgrade-system", "install", "mount", "configure", "clean"];

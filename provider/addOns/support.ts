@@ -16,11 +16,16 @@ export interface MemberAddOn<Options = unknown> {
   findProblem?(cluster: RunContext<Options>, member: Member): Promise<{ what: string; shownBy: string } | undefined>;
 }
 
+/** The endpoint's installation is unfinished after `apply`, until `verify` has proved that clients can use it. */
+export interface EndpointAddOn<Options> extends MemberAddOn<Options> {
+  verify(cluster: RunContext<Options>, member: Member, step: Step): Promise<void>;
+}
+
 /** The interface that a datastore implements to support the optional features. */
 export interface AddOnSupport<Options> {
   accounts: AccountSupport<Options>;
   metrics: MetricsSupport<Options>;
-  endpoint?: MemberAddOn<Options>;
+  endpoint?: EndpointAddOn<Options>;
   repairs?: MemberAddOn<Options>;
   /** The fence of a cluster with `regions`. It is the same for all datastores, so `withAddOns` provides it. */
   regions?: MemberAddOn<Options>;

@@ -49,6 +49,7 @@ function handlersOf(database: AnyDatastore): Handlers {
   return {
     ...accountHandlers(support.accounts),
     ...memberAddOnHandlers(database),
+    "verify-endpoint": (cluster, member, step) => support.endpoint!.verify(cluster, member, step),
     resize,
     "upgrade-system": resize,
     async configure(cluster, member, step) {

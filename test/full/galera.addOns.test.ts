@@ -70,7 +70,7 @@ describe("the optional features of a MariaDB Galera cluster, on real guests", fu
         },
         { hasEndpoint: true },
       ),
-      "configure db-1 db-2 db-3; verify db-1 db-2 db-3; create-databases db-1; set-users db-1; verify-accounts db-1; configure-endpoint db-1 db-2 db-3; configure-metrics db-1 db-2 db-3",
+      "configure db-1 db-2 db-3; verify db-1 db-2 db-3; create-databases db-1; set-users db-1; verify-accounts db-1; configure-endpoint db-1 db-2 db-3; configure-metrics db-1 db-2 db-3; verify-endpoint db-1 db-2 db-3",
     );
     equal(await change({}), "");
     deepEqual(await problems(), []);
@@ -262,7 +262,7 @@ describe("the optional features of a MariaDB Galera cluster, on real guests", fu
     const [holder] = await holders();
     names = [...names.filter((name) => name !== holder), "db-4"];
     const order =
-      /^upgrade-system db-4; install .*join db-4; apply-modules db-4; configure-endpoint db-4; configure-metrics db-4; leave/;
+      /^upgrade-system db-4; install .*join db-4; apply-modules db-4; configure-endpoint db-4; configure-metrics db-4; verify-endpoint db-4; leave/;
     await pauseDuring("replacement of the holder", async () => match(await change({}), order));
     equal(await cluster.runOn("db-4", "cat /root/runs; systemctl is-active keepalived"), "db-4\nactive");
     equal(await change({}), "");

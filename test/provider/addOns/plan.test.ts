@@ -18,6 +18,7 @@ describe("the preview of the features on members", () => {
       ...modules("apply"),
       "configure-endpoint db-1 db-2 db-3",
       "configure-metrics db-1 db-2 db-3",
+      "verify-endpoint db-1 db-2 db-3",
     ]);
     deepEqual(linesOf(galera(all), galera()), [
       ...modules("remove"),
@@ -43,8 +44,8 @@ describe("the preview of the features on members", () => {
 
   it("gives a rebuilt member the endpoint before the next member goes down", () => {
     const lines = linesOf(galera({ ...endpoint, ...withImage("old") }), galera({ ...endpoint, ...withImage("new") }));
-    const order = lines.flatMap((line) => /^(rebuild|configure-endpoint) db-\d/.exec(line)?.[1] ?? []);
-    deepEqual(order, Array(3).fill(["rebuild", "configure-endpoint"]).flat());
+    const order = lines.flatMap((line) => /^(rebuild|\w+-endpoint) db-\d/.exec(line)?.[1] ?? []);
+    deepEqual(order, Array(3).fill(["rebuild", "configure-endpoint", "verify-endpoint"]).flat());
   });
 
   it("removes what a killed run may have added, when the change is reverted", () => {
@@ -55,7 +56,7 @@ describe("the preview of the features on members", () => {
   });
 
   it("tells all members about new ones", () =>
-    equal(linesOf(galera(endpoint), galera(endpoint, 5)).at(-1), "configure-endpoint db-1 db-2 db-3 db-4 db-5"));
+    equal(linesOf(galera(endpoint), galera(endpoint, 5)).at(-2), "configure-endpoint db-1 db-2 db-3 db-4 db-5"));
 
   it("applies a company's CA before it opens the backup store", () =>
     match(

@@ -1,5 +1,12 @@
-import { activate, beginInstallation, finishInstallation, isInstalled, uninstall } from "../../../addOns/installation";
-import type { MemberAddOn } from "../../../addOns/support";
+import {
+  activate,
+  beginInstallation,
+  finishInstallation,
+  isInstalled,
+  uninstall,
+  type Installation,
+} from "../../../addOns/installation";
+import type { EndpointAddOn } from "../../../addOns/support";
 import { endpointNamesOf } from "../../../document/addOns";
 import { Refused } from "../../../errors";
 import { renewCertificate } from "../../../guest/certificates";
@@ -69,33 +76,47 @@ async function waitUntilReachable(cluster: Context, members: Member[]): Promise<
   });
 }
 
+/** Returns the members on which keepalived is running, and the other members of a step. */
+async function groupMembers(cluster: Context, planned: Member[]): Promise<[running: Member[], added: Member[]]> {
+  const states = await Promise.all(
+    cluster.spec.members.map(async ({ name }) => isRunning(await connectToMember(cluster, name))),
+  );
+  const running = cluster.spec.members.filter((_, index) => states[index]);
+  return [running, planned.filter((member) => !running.includes(member))];
+}
+
+const withInstallations = (
+  cluster: Context,
+  members: Member[],
+  operation: (guest: GaleraGuest, installation: Installation) => Promise<unknown>,
+): Promise<unknown> =>
+  Promise.all(
+    members.map(async (member) => {
+      const guest = await connectToMember(cluster, member.name);
+      return operation(guest, await installationOf(cluster, guest, member));
+    }),
+  );
+
 /**
  * A member that does not hear the holder takes the address too. So a member's keepalived runs only while all the others
  * list it: members that leave stop first, and new ones start last.
  */
 async function configure(cluster: Context, planned: Member[]): Promise<void> {
-  const states = await Promise.all(
-    cluster.spec.members.map(async ({ name }) => isRunning(await connectToMember(cluster, name))),
-  );
-  const running = cluster.spec.members.filter((_, index) => states[index]);
-  const added = planned.filter((member) => !running.includes(member));
-  const members = [...running, ...added];
-  const onEach = (each: Member[], operation: (guest: GaleraGuest, member: Member) => Promise<unknown>) =>
-    Promise.all(each.map(async (member) => operation(await connectToMember(cluster, member.name), member)));
-  await onEach(members, (_, member) => prepare(cluster, member));
+  const groups = await groupMembers(cluster, planned);
+  await Promise.all(groups.flat().map((member) => prepare(cluster, member)));
   for (const member of cluster.leaving)
     if (!cluster.spec.forget?.includes(member.name)) await removeFrom(cluster, member);
-  for (const group of [running, added])
-    await onEach(group, async (guest, member) =>
-      activate(guest, await installationOf(cluster, guest, member), "reload-or-restart"),
-    );
-  await waitUntilReachable(cluster, members);
-  await onEach(members, async (guest, member) =>
-    finishInstallation(guest, await installationOf(cluster, guest, member)),
-  );
+  for (const group of groups)
+    await withInstallations(cluster, group, (guest, files) => activate(guest, files, "reload-or-restart"));
 }
 
-export const endpointAddOn: MemberAddOn<Options> = {
+async function verify(cluster: Context, planned: Member[]): Promise<void> {
+  const members = (await groupMembers(cluster, planned)).flat();
+  await waitUntilReachable(cluster, members);
+  await withInstallations(cluster, members, finishInstallation);
+}
+
+export const endpointAddOn: EndpointAddOn<Options> = {
   async isCurrent(cluster, member) {
     const guest = await connectToMember(cluster, member.name);
     try {
@@ -107,6 +128,7 @@ export const endpointAddOn: MemberAddOn<Options> = {
   },
   preparePackages: async () => packages,
   apply: handlerThatRunsOncePerStep(configure),
+  verify: handlerThatRunsOncePerStep(verify),
   remove: removeFrom,
   async findProblem(cluster, { name }) {
     if (name !== cluster.spec.members[0]!.name) return undefined;
