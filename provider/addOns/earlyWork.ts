@@ -25,22 +25,24 @@ export async function startEarlyWork(
 }
 
 /**
- * Decides when the members of a new cluster begin their early work: while they wait for other members, and never while
- * their own database first starts, because it would take CPU time from that. The work often outlasts a step, so the
- * member that starts next waits too.
+ * Decides when the members of a new cluster begin their early work, which would slow a database's first start on the
+ * member itself or on its donor. Each member therefore begins while the one before it starts. Those that start first
+ * begin after their start, once no other member is waiting for its turn.
  */
 export class EarlyWorkSchedule {
-  private waiting: string[] = [];
+  private readonly installed: string[] = [];
   private readonly started = new Set<string>();
+  private readonly begun = new Set<string>();
 
   /** Call this once before each step. Returns the members that are to begin now. */
   dueBefore({ do: action, on }: Step): string[] {
-    if (action === "install") this.waiting.push(...on);
+    if (action === "install") this.installed.push(...on);
     if (setupActions.includes(action)) return [];
-    const [, ...later] = this.waiting.filter((name) => !this.started.has(name) && !on.includes(name));
-    const due = this.waiting.filter((name) => this.started.has(name) || later.includes(name));
-    this.waiting = this.waiting.filter((name) => !due.includes(name));
+    const next = this.installed.find((name) => !this.started.has(name) && !on.includes(name));
+    const ready = next === undefined ? this.installed.filter((name) => this.started.has(name)) : [next];
+    const due = [...new Set(ready)].filter((name) => !this.begun.has(name));
+    for (const name of due) this.begun.add(name);
     for (const name of on) this.started.add(name);
-    return [...new Set(due)];
+    return due;
   }
 }

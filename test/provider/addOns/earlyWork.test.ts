@@ -12,16 +12,16 @@ function startsIn(...steps: string[]): string[] {
 }
 
 describe("the early work of a new cluster's members", () => {
-  it("begins long before a member's first start, or after it", () =>
+  it("begins on one member at a time, and last on the member that started first", () =>
     deepEqual(startsIn("install a b c", "configure a b c", "bootstrap a", "secure a", "join b", "join c"), [
-      "bootstrap: c",
-      "secure: a",
-      "join: b",
+      "bootstrap: b",
+      "join: c",
+      "join: a",
     ]));
 
   it("begins after a start of all members at once", () =>
     deepEqual(startsIn("install a b", "start a b", "join a b", "verify a b"), ["join: a b"]));
 
   it("leaves out the members that an earlier run installed", () =>
-    deepEqual(startsIn("install c", "mount c", "join b", "join c", "verify a b c"), ["verify: c"]));
+    deepEqual(startsIn("install c", "mount c", "join b", "join c", "verify a b c"), ["join: c"]));
 });
