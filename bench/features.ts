@@ -1,14 +1,13 @@
 import { join } from "node:path";
 import execa from "execa";
 import type { Stack } from "../demo/stack";
-import { waitUntil } from "../provider/waiting";
 import { s3Stores } from "../test/harness/backups";
 import type { Engine } from "../tools/engine";
 import { measureTime, median, table } from "./measure";
 import { estimateRatio, formatRatio } from "./ratio";
 import { createStack } from "./stacks";
 
-const [creationPairs, previewPairs] = [5, 25];
+const [creationPairs, previewPairs] = [7, 20];
 
 type Variant = "bare" | "full";
 type Seconds = Record<Variant, number[]>;
@@ -25,7 +24,7 @@ export async function features(engine: Engine, folder: string): Promise<string> 
 
   // The warm-up's clusters run together, so that the members take the same share of the cores from both previews.
   for (const stack of Object.values(stacks)) await timeCreation(stack);
-  await waitForFirstBackup(stacks.full);
+  await stopTimers(stacks.full);
   const previews = await timePairs(previewPairs, (variant) => timePreview(stacks[variant]));
   for (const stack of Object.values(stacks)) await destroy(stack);
 
@@ -56,7 +55,8 @@ async function timeCreation({ pulumi }: Stack): Promise<number> {
     lines.findIndex(({ line }) => line.startsWith("Diagnostics:")),
   );
   for (const { at, line } of progress) {
-    const [milestone] = /(Instance|VolumeAttach) \S+ created .*|plan:|step \d+\/\d+ .*: done in .*/.exec(line) ?? [];
+    const [milestone] =
+      /(Journal|Port|Volume|Instance|VolumeAttach) \S+ created .*|plan:|step \d+\/\d+ .*: done in .*/.exec(line) ?? [];
     if (milestone) console.error(`${at.toFixed(1)} s: ${milestone}`);
   }
   return seconds;
@@ -67,19 +67,16 @@ const timePreview = async ({ pulumi }: Stack): Promise<number> =>
 
 const destroy = ({ pulumi }: Stack): Promise<unknown> => pulumi(["destroy", "--yes", "--skip-preview"]);
 
-/** The members take and verify their first backup by themselves, on the cores that the previews need. */
-const waitForFirstBackup = ({ program, env }: Stack): Promise<void> =>
-  waitUntil("a verified backup", { seconds: 600, every: 10_000 }, async () => {
-    const command = [join(__dirname, "../dist/cli/main.js"), "backups"];
-    const { all = "" } = await execa("node", command, {
-      cwd: program,
-      env,
-      extendEnv: false,
-      reject: false,
-      all: true,
-    });
-    return / yes /.test(all) || all;
-  });
+/**
+ * Stops the members' backups and measurements. They run every minute on the cores that the previews need, which real
+ * servers would not share. A preview without changes does not contact the members.
+ */
+async function stopTimers({ program, env }: Stack): Promise<void> {
+  const script = "sudo systemctl stop 'datastores-*.timer' datastores-backup.service datastores-ship-logs.service";
+  const options = { cwd: program, env, extendEnv: false };
+  for (const member of ["shop1-1", "shop1-2", "shop1-3"])
+    await execa("node", [join(__dirname, "../dist/cli/main.js"), "ssh", member, "--", script], options);
+}
 
 function formatReport(creations: Seconds, previews: Seconds): string {
   const ratioOf = ({ bare, full }: Seconds) => estimateRatio(full.map((seconds, pair) => seconds / bare[pair]!));
