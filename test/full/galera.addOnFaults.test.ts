@@ -1,6 +1,7 @@
 import { equal, ok, rejects } from "node:assert/strict";
 import { mock } from "node:test";
 import { datastoreByName } from "../../provider/datastores";
+import { startAptScript } from "../../provider/guest/apt";
 import type { Guest } from "../../provider/guest/guest";
 import { until } from "../devcloud/cloud";
 import { password, s3Stores, untilVerified } from "../harness/backups";
@@ -65,11 +66,47 @@ mariadb -N -e "SELECT User FROM mysql.user WHERE User IN ('web', 'datastores-met
     await cluster.loseEverything();
   });
 
+  for (const [work, condition] of Object.entries({
+    "installs packages": "pgrep -x dpkg",
+    "creates the repository": "pgrep -f '^restic .*init'",
+    "adds the members' key": "pgrep -f '^restic .*key add'",
+  }))
+    it(`finishes a creation whose server is reset while it ${work} in the background`, async () => {
+      const reset = `until ${condition}; do sleep 0.02; done; systemctl reboot -ff`;
+      const hasBooted = async () => (await cluster.runOn("db-1", "ls /run/before-reset || true")) === "";
+      let wasReset = false;
+      mock.method(datastoreByName("galera").actions.handlers, "verify", async () => {
+        // The run may reconnect and come here again.
+        if (!wasReset) await cluster.runOn("db-1", `touch /run/before-reset; systemd-run --quiet sh -c "${reset}"`);
+        wasReset = await until("the server to be reset", hasBooted, 120);
+        throw new Error("interrupted");
+      });
+      cluster.arguments = { backup: { to: (await s3Stores())[0], password } };
+      await rejects(cluster.up(["db-1"]), /interrupted/);
+      ok(wasReset);
+      mock.restoreAll();
+      await cluster.up(["db-1"]);
+      await untilVerified(cluster);
+      await cluster.loseEverything();
+    });
+
   it("finishes a failed creation without backups, and leaves no key on the member", async () => {
     await failCreation((await s3Stores())[0]!);
     cluster.arguments = {};
     await cluster.up(["db-1"]);
     equal(await cluster.runOn("db-1", `ls -d ${jobResult} /etc/datastores/backup 2>/dev/null || true`), "");
+  });
+
+  it("runs a module's script only after the packages that are being installed in the background", async () => {
+    const { handlers } = datastoreByName("galera").actions;
+    const apply = handlers["apply-modules"]!;
+    mock.method(handlers, "apply-modules", (async (context, member, step) => {
+      await startAptScript(await context.guest(member.name), "\nsleep 5; touch /run/installed");
+      await apply(context, member, step);
+    }) as typeof apply);
+    cluster.arguments = { modules: { agent: { script: "test -e /run/installed" } } };
+    equal(await cluster.up(["db-1"]), "apply-modules db-1");
+    mock.restoreAll();
   });
 
   for (const [name, features] of Object.entries(featuresOf))
