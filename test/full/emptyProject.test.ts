@@ -1,9 +1,11 @@
-import { deepEqual, equal, match } from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { deepEqual, doesNotMatch, equal, match, notEqual } from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { checkServerIdentity, type TLSSocket } from "node:tls";
 import execa from "execa";
+import { createConnection } from "mysql2/promise";
 import type { Stack } from "../../demo/stack";
-import { Cloud } from "../devcloud/cloud";
+import { Cloud, until } from "../devcloud/cloud";
 import { useExample } from "../harness/example";
 import { inOrder } from "../support/inOrder";
 
@@ -52,6 +54,31 @@ describe("the example for an empty project", function () {
   it("reaches the members through the bastion with the generated key", async () => {
     match((await cli("status")).stdout, /orders-3/);
     equal((await cli("ssh", "orders-2", "--", "hostname")).stdout, "orders-2");
+  });
+
+  it("adds an endpoint with a floating IP and a DNS name, which follow the address to another member", async () => {
+    const file = join(example.program, "index.ts");
+    const floatingIp = 'export const { address } = new networking.FloatingIp("orders", { pool: externalNetwork });';
+    const endpoint =
+      'endpoint: { floatingIp: address, names: ["orders.example.org"] }, allowedCidrs: ["198.18.0.0/15"],';
+    writeFileSync(file, readFileSync(file, "utf8").replace(/const orders = .*/, `${floatingIp}\n$& ${endpoint}`));
+    doesNotMatch((await example.pulumi(["up", "--yes"])).stdout, /restart|replace/);
+    await example.pulumi(["preview", "--refresh", "--expect-no-changes"]);
+    const outputs = JSON.parse((await example.pulumi(["stack", "output", "--json", "--show-secrets"])).stdout);
+
+    async function findHolder(): Promise<string> {
+      const { address: host, rootPassword: password, caCertificate: ca } = outputs;
+      const client = await createConnection({ host, user: "root", password, ssl: { ca }, connectTimeout: 3000 });
+      const socket = (client as unknown as { connection: { stream: TLSSocket } }).connection.stream;
+      const certificate = socket.getPeerCertificate();
+      const [rows] = await client.query("SELECT @@wsrep_node_name AS name").finally(() => client.destroy());
+      for (const name of [host, "orders.example.org"]) equal(checkServerIdentity(name, certificate), undefined);
+      return (rows as { name: string }[])[0]!.name;
+    }
+    const holder = await findHolder();
+    await cli("ssh", holder, "--", "sudo systemctl restart mariadb");
+    notEqual(await findHolder(), holder);
+    await until("a healthy cluster", () => cli("status"), 120);
   });
 
   it("leaves no network or server behind", async () => {
