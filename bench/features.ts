@@ -7,7 +7,7 @@ import { measureTime, median, table } from "./measure";
 import { estimateRatio, formatRatio } from "./ratio";
 import { createStack } from "./stacks";
 
-const [creationPairs, previewPairs] = [7, 20];
+const [creationPairs, previewPairs] = [6, 20];
 
 type Variant = "bare" | "full";
 type Seconds = Record<Variant, number[]>;
