@@ -1,8 +1,9 @@
-import { equal, rejects } from "node:assert/strict";
+import { equal, match, rejects } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createConnection } from "mysql2/promise";
 import { folder } from "../../devcloud";
+import { until } from "../devcloud/cloud";
 import { change, testAddOns, testRemoval, type Login, type Subject } from "../harness/addOns";
 import { servePercona } from "../harness/galera/percona";
 import { dumpAsDocumented } from "../harness/movingIn";
@@ -38,6 +39,21 @@ describe("the optional features on Percona's stand-in", function () {
   testRemoval(cluster, subject, async () =>
     (await cluster.runOn("db-1", "mysql -N -B --default-character-set=utf8mb4", "SHOW DATABASES")).split("\n"),
   );
+
+  it("include an endpoint that returns after a restart", async () => {
+    const { addresses, password, caCertificate: ca } = cluster.access;
+    const host = addresses[0]!.replace(/\d+$/, "200");
+    const logIn = async () => {
+      (await createConnection({ host, user: "root", password, ssl: { ca }, connectTimeout: 2000 })).destroy();
+      return true;
+    };
+    cluster.arguments = { endpoint: {}, endpointAddress: host };
+    match(await cluster.up(cluster.names, { hasEndpoint: true }), /verify-endpoint db-1$/);
+    await logIn();
+    match(await cluster.up(cluster.names, { restartTrigger: "1" }), /restart db-1/);
+    await until("a login through the endpoint", logIn, 15);
+    equal(await cluster.up(cluster.names), "");
+  });
 });
 
 describe("the optional features on Vertica's stand-in", function () {
