@@ -198,7 +198,8 @@ describe("the OpenStack plugin that we build", () => {
   });
 
   it("names its resources and data sources as @pulumi/openstack does", () => {
-    assert.equal(names.length, 33);
+    assert.notEqual(names.length, 0);
+    assert.equal(names.length, source.match(/"openstack_\w+":\s+"/g)?.length);
     for (const { module, name } of names) {
       const file = name[0]!.toLowerCase() + name.slice(1);
       const text = readFileSync(require.resolve(`@pulumi/openstack/${module}/${file}.js`), "utf8");
