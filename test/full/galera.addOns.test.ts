@@ -140,6 +140,15 @@ describe("the optional features of a MariaDB Galera cluster, on real guests", fu
     equal(await change({}), "");
   });
 
+  it("keep the endpoint where it is if root's local account requires TLS", async () => {
+    const before = await holders();
+    await sql("ALTER USER root@localhost REQUIRE SSL");
+    // The endpoint's check tolerates five seconds of failed logins.
+    await sleep(8000);
+    deepEqual([await holders(), await problems(), await change({})], [before, [], ""]);
+    await sql("ALTER USER root@localhost REQUIRE NONE");
+  });
+
   it("move the endpoint before each restart", async () =>
     ok((await pauseDuring("rolling restart", () => change({}, { restartTrigger: "1" }))) <= 2));
 

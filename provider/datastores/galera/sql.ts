@@ -22,11 +22,21 @@ export interface WsrepStatus {
   local_cached_downto: string;
 }
 
-/** Returns the command that runs the SQL client as root. It uses UTF-8, so that names work in any host locale. */
-export function rootSqlClientCommand(guest: Pick<GaleraGuest, "vendor">): string {
+/**
+ * Returns the SQL client and its options for root. It uses UTF-8, so that names work in any host locale. The recovery
+ * agent's script on members contains this text.
+ */
+export function rootSqlClientInvocation(guest: Pick<GaleraGuest, "vendor">): string {
   const { client, sessionStart } = guest.vendor;
   return sh`${client} --batch --skip-column-names --default-character-set=utf8mb4 --init-command=${sessionStart}`;
 }
+
+/**
+ * Returns the command that runs the SQL client as root. MariaDB's client uses TLS even on the local socket, and would
+ * spend two thirds of its time parsing the system's CA bundle. TLS stays on, because root's account may require it.
+ */
+export const rootSqlClientCommand = (guest: Pick<GaleraGuest, "vendor">): string =>
+  `env SSL_CERT_FILE=/dev/null ${rootSqlClientInvocation(guest)}`;
 
 /** Quotes a string as an SQL literal. */
 export const quoteSqlString = (text: string): string => `'${text.replaceAll("\\", "\\\\").replaceAll("'", "''")}'`;

@@ -12,7 +12,7 @@ import {
   bootstrapVoteFile,
   gvwstateFilePath,
 } from "./promise";
-import { rootSqlClientCommand } from "../sql";
+import { rootSqlClientInvocation } from "../sql";
 import { markSafeToBootstrapScript, clearBootstrapFlagsScript, restoreStateUuidScript } from "../actions/start";
 import { outdatedTablesCheckScript } from "../upgrade/tables";
 import type { GaleraGuest } from "../guest";
@@ -57,7 +57,7 @@ if grep -Eqx 'ActiveState=(inactive|failed)' <<<"$state"; then
   process=$(pgrep -x ${daemon} || true)
   if ${wsrepRecoveryRunningShellTest}; then echo replaying=yes; elif [ -n "$process" ]; then echo occupied=yes; fi
 else
-  status=$(timeout 5 ${rootSqlClientCommand(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'" 2>/dev/null | tr '\\t' = || true)
+  status=$(timeout 5 ${rootSqlClientInvocation(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'" 2>/dev/null | tr '\\t' = || true)
   echo "$status"
   ! grep -qx wsrep_cluster_status=Primary <<<"$status" || exit 0
   [ -z "$(ss -Hltn 'sport = :4567')" ] || echo listening=yes

@@ -57,7 +57,7 @@ function guests() {
       return `${user ? `administrator\t${JSON.stringify({ access: 549755813887, ...user, ssl_type: 1 })}\n` : ""}copies\t1\naccounts\tall\n---\n${works(/^password="(.*)"$/m.exec(stdin)![1]!) ? "1\n" : ""}`;
     },
     run: async (command, stdin = "") => {
-      if (command.includes("$(mariadb "))
+      if (/\$\(env \S+ mariadb /.test(command))
         stdin
           .split(";")
           .map((each) => each.trim())

@@ -144,7 +144,7 @@ export function guests(
       note(`${name} runs ${command}`);
       if (command.includes("systemctl stop")) stop(name);
       if (command.includes("systemctl kill")) until[name] = 0;
-      if (deaf && command.startsWith("mariadb")) throw new Error("ERROR 1040 (HY000): Too many connections");
+      if (deaf && /^(env \S+ )?mariadb/.test(command)) throw new Error("ERROR 1040 (HY000): Too many connections");
       return command.includes("echo moved") ? "moved\n" : "";
     },
     write: async (path, content) => {

@@ -94,7 +94,7 @@ async function server(
       throw new Error(`nobody asks ${command} ${input}`);
     },
     run: async (command, input = "") => {
-      if (command.startsWith("mariadb "))
+      if (command.includes("mariadb --batch "))
         told.push(...input.split("\n").filter((line) => line.startsWith("SET GLOBAL") && !line.includes("wsrep_")));
       return input.includes("@@GLOBAL")
         ? [refuses, ...Object.entries(taken).map(([key, value]) => `${key}\t${value}`)].join("\n")
