@@ -7,7 +7,7 @@ import { measureTime, median, table } from "./measure";
 import { estimateRatio, formatRatio } from "./ratio";
 import { createStack } from "./stacks";
 
-const [creationPairs, previewPairs] = [6, 20];
+const [creationPairs, previewPairs] = [10, 30];
 
 type Variant = "bare" | "full";
 type Seconds = Record<Variant, number[]>;
@@ -50,11 +50,8 @@ async function timePairs(count: number, time: (variant: Variant) => Promise<numb
 async function timeCreation({ pulumi }: Stack): Promise<number> {
   const { seconds, lines } = await measureTime(pulumi(["up", "--yes", "--skip-preview"]));
   // Pulumi repeats the log at the end of its output.
-  const progress = lines.slice(
-    0,
-    lines.findIndex(({ line }) => line.startsWith("Diagnostics:")),
-  );
-  for (const { at, line } of progress) {
+  for (const { at, line } of lines) {
+    if (line.startsWith("Diagnostics:")) break;
     const [milestone] =
       /(Journal|Port|Volume|Instance|VolumeAttach) \S+ created .*|plan:|step \d+\/\d+ .*: done in .*/.exec(line) ?? [];
     if (milestone) console.error(`${at.toFixed(1)} s: ${milestone}`);
