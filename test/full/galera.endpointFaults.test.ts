@@ -1,16 +1,18 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { mock } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { inspectCluster } from "../../cli/status";
 import { datastoreByName } from "../../provider/datastores";
 import { until } from "../devcloud/cloud";
 import { Cluster, numbered } from "../steps/cluster";
 
-describe("a run that stops before it has verified the endpoint, on three real MariaDB servers", function () {
+describe("faults of the endpoint, on three real MariaDB servers", function () {
   const cluster = new Cluster(this, { datastore: "galera", port: 3306, options: async () => ({ vendor: "mariadb" }) });
   const names = numbered(3);
   const address = () => cluster.access.addresses[0]!.replace(/\d+$/, "200");
   const onAll = (command: string) => Promise.all(names.map((name) => cluster.runOn(name, command)));
-  const countHolders = async () => (await onAll(`ip -o address show to ${address()}/32`)).filter(Boolean).length;
+  const hasAddress = async () => (await onAll(`ip -o address show to ${address()}/32`)).map(Boolean);
+  const countHolders = async () => (await hasAddress()).filter(Boolean).length;
   const problems = async () => (await inspectCluster(cluster.state, {}, () => undefined)).wrong.map(({ what }) => what);
 
   async function failToAddEndpoint(): Promise<void> {
@@ -28,7 +30,7 @@ describe("a run that stops before it has verified the endpoint, on three real Ma
     equal(await cluster.up(names), "");
   }
 
-  it("can be reverted", async () => {
+  it("reverts a run that stopped before it verified the endpoint", async () => {
     await cluster.up(names);
     const statements =
       "CREATE DATABASE shop; CREATE TABLE shop.item (id INT PRIMARY KEY); INSERT INTO shop.item VALUE (1)";
@@ -39,7 +41,7 @@ describe("a run that stops before it has verified the endpoint, on three real Ma
     await assertHealthy(0);
   });
 
-  it("can be repeated after all members reboot", async () => {
+  it("repeats such a run after all members reboot", async () => {
     await failToAddEndpoint();
     await onAll("touch /run/before-reboot; systemd-run --quiet --on-active=1 --timer-property=AccuracySec=10ms reboot");
     await until("the reboots", async () => (await onAll("ls /run/before-reboot || true")).join("") === "", 120);
@@ -49,4 +51,17 @@ describe("a run that stops before it has verified the endpoint, on three real Ma
     match(await cluster.up(names), /configure-endpoint db-1 db-2 db-3; verify-endpoint db-1 db-2 db-3$/);
     await assertHealthy(1);
   });
+
+  for (const change of ["IDENTIFIED BY 'from a forum'", "ACCOUNT LOCK"])
+    it(`keeps the address after ALTER USER root@localhost ${change}, until a run repairs the account`, async () => {
+      const before = await hasAddress();
+      await cluster.runOn("db-1", "mariadb", `ALTER USER root@localhost ${change}`);
+      // The check tolerates five seconds without an answer.
+      await sleep(10_000);
+      for (const answer of await onAll("mariadb -e 'SELECT 1' 2>&1 || true")) match(answer, /^ERROR (1045|4151) /);
+      deepEqual(await hasAddress(), before);
+      await cluster.refresh();
+      match(await cluster.up(names), /secure db-1/);
+      await assertHealthy(1);
+    });
 });

@@ -131,13 +131,15 @@ export function nativePasswordHash(password: string): string {
   return `*${sha1(sha1(password)).toString("hex").toUpperCase()}`;
 }
 
+export const lockoutErrorNumbers = [1044, 1045, 1130, 1142, 1227, 1524, 1698, 4151];
+
 /**
  * Checks whether an SQL error means that root can no longer log in or has lost its privileges. Restoring a full dump
  * can cause this, because it replaces all accounts. The check matches error numbers, because `lc_messages` can
  * translate the messages.
  */
 export const isLockoutError = (errorText: string): boolean =>
-  /ERROR (1044|1045|1130|1142|1227|1524|1698|4151)\b/.test(errorText);
+  new RegExp(`ERROR (${lockoutErrorNumbers.join("|")})\\b`).test(errorText);
 
 /**
  * Checks whether root@localhost is locked out, by reading the table of accounts. Reading the cluster status would prove

@@ -5,6 +5,7 @@ import { sh } from "../../../guest/shell";
 import type { RunContext } from "../../../member/runContext";
 import { renderTemplate, requireSafeConfigValue } from "../../../member/template";
 import type { Member } from "../../../planning/spec";
+import { lockoutErrorNumbers } from "../accounts/logins";
 import type { GaleraGuest } from "../guest";
 import type { Options } from "../options";
 import { rootSqlClientCommand } from "../sql";
@@ -17,6 +18,8 @@ export const handOverScript = `${folder}/hand-over`;
 const holdFile = "/run/datastores-endpoint-hold";
 /** The time of this file is that of the last check that found the member healthy. */
 const healthyFile = "/run/datastores-endpoint-healthy";
+/** The errors with which a running server rejects root's local login. MySQL reports a locked account as 3118. */
+const rejections = [...lockoutErrorNumbers, 3118].join("|");
 const upgradeExclusionFile = "/etc/apt/apt.conf.d/99-datastore-endpoint";
 /** The name sorts after datastore.conf, which clears Percona's stop commands. */
 const dropInFileOf = ({ vendor }: GaleraGuest): string =>
@@ -64,7 +67,9 @@ export async function installationOf(
   const address = addOns!.endpointAddress!;
   const position = spec.members.findIndex(({ name }) => name === member.name);
   const values = {
-    ...{ address, folder, holdFile, healthyFile, self: member.address, client: rootSqlClientCommand(guest) },
+    ...{ address, folder, holdFile, healthyFile, rejections },
+    self: member.address,
+    client: rootSqlClientCommand(guest),
     device: await findInterface(guest, member, address),
     peers: spec.members.filter(({ name }) => name !== member.name).map((peer) => peer.address),
     router: (Number(address.split(".")[3]) % 255) + 1,
