@@ -9,7 +9,7 @@ import type { Engine } from "../tools/engine";
 import { startInterruptible } from "./interruption";
 import { formatResult, measure, median, table, type Measurement } from "./measure";
 import { estimateRatio, formatRatio } from "./ratio";
-import { variantOrder, countResources, createStack, type Variant } from "./stacks";
+import { variantOrder, countResources, createStack, destroyResources, type Variant } from "./stacks";
 
 const rounds = 7;
 const names = [1, 2, 3].map((number) => `shop1-${number}`);
@@ -33,7 +33,7 @@ export async function cluster(engine: Engine, folder: string): Promise<string> {
       const stack = await createStack(kind, engine, folder, { clusters: 1, members: 3 });
       const sample = await measureOnce(kind, stack, folder);
       resources[kind] = await countResources(stack);
-      await stack.pulumi(["destroy", "--yes", "--skip-preview", "--remove"]);
+      await destroyResources(stack, "--remove");
       console.error(`${round === 0 ? "warm-up" : `round ${round}`}, ${kind}: ${sample.seconds.toFixed(1)} s`);
       if (round > 0) samples[kind].push(sample);
     }

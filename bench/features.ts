@@ -5,9 +5,9 @@ import { s3Stores } from "../test/harness/backups";
 import type { Engine } from "../tools/engine";
 import { measureTime, median, table } from "./measure";
 import { estimateRatio, formatRatio } from "./ratio";
-import { createStack } from "./stacks";
+import { createStack, destroyResources } from "./stacks";
 
-const [creationPairs, previewPairs] = [10, 30];
+const [creationPairs, previewPairs] = [8, 30];
 
 type Variant = "bare" | "full";
 type Seconds = Record<Variant, number[]>;
@@ -26,11 +26,11 @@ export async function features(engine: Engine, folder: string): Promise<string> 
   for (const stack of Object.values(stacks)) await timeCreation(stack);
   await stopTimers(stacks.full);
   const previews = await timePairs(previewPairs, (variant) => timePreview(stacks[variant]));
-  for (const stack of Object.values(stacks)) await destroy(stack);
+  for (const stack of Object.values(stacks)) await destroyResources(stack);
 
   const creations = await timePairs(creationPairs, async (variant) => {
     const seconds = await timeCreation(stacks[variant]);
-    await destroy(stacks[variant]);
+    await destroyResources(stacks[variant]);
     return seconds;
   });
   return formatReport(creations, previews);
@@ -61,8 +61,6 @@ async function timeCreation({ pulumi }: Stack): Promise<number> {
 
 const timePreview = async ({ pulumi }: Stack): Promise<number> =>
   (await measureTime(pulumi(["preview", "--expect-no-changes"]))).seconds;
-
-const destroy = ({ pulumi }: Stack): Promise<unknown> => pulumi(["destroy", "--yes", "--skip-preview"]);
 
 /**
  * Stops the members' backups and measurements. They run every minute on the cores that the previews need, which real

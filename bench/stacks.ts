@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import execa from "execa";
 import { stack, type Stack } from "../demo/stack";
+import { exec } from "../devcloud";
 import type { Engine } from "../tools/engine";
 import { startInterruptible } from "./interruption";
 
@@ -30,6 +31,15 @@ export async function createStack(
       input: readFileSync(made.keyFile, "utf8"),
     });
   return made;
+}
+
+/**
+ * Destroys a stack's resources, and makes the gateway forget their MAC addresses. Otherwise the first login to a later
+ * server would take 10 s longer if Neutron happens to give it one of their IP addresses.
+ */
+export async function destroyResources({ pulumi }: Stack, ...flags: string[]): Promise<void> {
+  await pulumi(["destroy", "--yes", "--skip-preview", ...flags]);
+  await exec(["ip", "neighbour", "flush", "dev", "private"]);
 }
 
 /** Counts a stack's OpenStack resources by type. */
