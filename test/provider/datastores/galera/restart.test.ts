@@ -179,7 +179,7 @@ describe("a restart of a galera member", () => {
       const { three, ran, at } = guests(views, { forgetful: ["db-3"] });
       await Promise.all([handlersByAction.restart(three, member("db-2")), comesBack(views, at)]);
       const said = at(
-        "db-2 says cannot check whether the other members cache the writes that this member will miss: db-3: `env",
+        "db-2 says cannot check whether the other members cache the writes that this member will miss: db-3: `env SSL_CERT_FILE=/dev/null mariadb",
       );
       ok(said >= 0 && said < at(stop), ran.join("\n"));
     }));
