@@ -35,7 +35,7 @@ export const cassandraRepository = (major: Major, progress: Progress): Promise<R
       product: "Cassandra",
       ...majorVersions[major],
       scripts,
-      from: [pom(""), java11],
+      from: [pom(major === "4.1" ? major : ""), java11],
       programs: { mvn: "maven" },
       build: async (pool, folder, run) => {
         const { java } = majorVersions[major];
@@ -74,6 +74,16 @@ async function fetchJars(version: string, jars: string, run: RunCommand): Promis
   await run("rm", [file]);
 }
 
+/** Apache's package of 4.1 has the driver with which the loader connects, but its Maven dependencies lack it. */
+const driverOf41 = `
+    <dependency>
+      <groupId>com.datastax.cassandra</groupId>
+      <artifactId>cassandra-driver-core</artifactId>
+      <version>3.11.0</version>
+      <classifier>shaded</classifier>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+    </dependency>`;
+
 const pom = (version: string) => `<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>pulumi-openstack-datastores</groupId>
@@ -85,7 +95,7 @@ const pom = (version: string) => `<project xmlns="http://maven.apache.org/POM/4.
       <groupId>org.apache.cassandra</groupId>
       <artifactId>cassandra-all</artifactId>
       <version>${version}</version>
-    </dependency>
+    </dependency>${version.startsWith("4.1") ? driverOf41 : ""}
   </dependencies>
 </project>
 `;

@@ -1,6 +1,6 @@
 import { randomInt } from "node:crypto";
 import { once } from "node:events";
-import { cpSync, mkdirSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -45,15 +45,6 @@ export async function unpackCassandra(major: Major): Promise<string> {
       build: async (folder, run) => void (await run("bash", ["-ce", script, pool, folder])),
     },
     console.log,
-  );
-}
-
-/** Returns the jar with which the loader connects. Apache's package of 4.1 has it, but its Maven dependencies do not. */
-async function javaDriver(): Promise<string> {
-  const folder = join(await unpackCassandra("5.0"), "usr/share/cassandra/lib");
-  return join(
-    folder,
-    readdirSync(folder).find((name) => name.includes("driver-core"))!,
   );
 }
 
@@ -148,10 +139,7 @@ export class LoopbackRing {
         CASSANDRA_INCLUDE: this.path(index, "include.sh"),
         JVM_EXTRA_OPTS: [`jmx.local.port=${jmxPort}`, ...shortWaits].map((each) => `-Dcassandra.${each}`).join(" "),
         ...{ MAX_HEAP_SIZE: "512M", HEAP_NEWSIZE: "128M" },
-        ...(options.version === "4.1" && {
-          JAVA_HOME: join(root, "usr/lib/jvm/java-11"),
-          EXTRA_CLASSPATH: await javaDriver(),
-        }),
+        ...(options.version === "4.1" && { JAVA_HOME: join(root, "usr/lib/jvm/java-11") }),
       });
     }
     return this;
