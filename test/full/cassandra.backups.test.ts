@@ -54,6 +54,7 @@ describe("backups of a Cassandra cluster, on real guests", function () {
       "INSERT INTO written.people (id, name) VALUES (2, 'deleted')",
       "CREATE TABLE written.compact (id int PRIMARY KEY, name text) WITH COMPACT STORAGE",
       "INSERT INTO written.compact (id, name) VALUES (1, 'one')",
+      "CREATE TABLE written.archive (id int PRIMARY KEY) WITH compaction = {'class': 'SizeTieredCompactionStrategy', 'enabled': 'false'}",
       "CREATE TABLE written.labels (id int PRIMARY KEY, label int)",
       "CREATE MATERIALIZED VIEW written.by_label AS SELECT * FROM written.labels WHERE label IS NOT NULL AND id IS NOT NULL PRIMARY KEY (label, id)",
       "CREATE ROLE web WITH PASSWORD = 'web-password' AND LOGIN = true",
@@ -94,6 +95,8 @@ describe("backups of a Cassandra cluster, on real guests", function () {
     deepEqual(await cql(queries, "web", "web-password"), answers);
     const client = await Client.start({ ...cluster.access, dataCenter });
     deepEqual(absent(acknowledged, await client.ids().finally(() => client.end())), []);
+    const compaction = await cluster.runOn("new-2", "nodetool statusautocompaction --all");
+    deepEqual(compaction.match(/\S+(?= +not running)/g), ["archive"]);
     await rejects(cql(queries, "admin", oldPassword), /incorrect/);
     equal(await cluster.up(cluster.names), "");
   });

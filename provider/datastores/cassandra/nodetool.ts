@@ -21,7 +21,7 @@ export interface ClusterInfo {
 /** The system keyspaces that are replicated across members, as user keyspaces are. */
 export const replicatedSystemKeyspaces = ["system_auth", "system_distributed", "system_traces"];
 /** All system keyspaces. They are listed by name, because a user keyspace may also begin with `system`. */
-const systemKeyspaces = [
+export const systemKeyspaces = [
   ...replicatedSystemKeyspaces,
   "system",
   "system_schema",

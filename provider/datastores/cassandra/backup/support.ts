@@ -5,8 +5,9 @@ import type { BackupSupport } from "../../../backup/support";
 import { closePort, openClosedPort } from "../../../guest/closedPort";
 import type { RunContext } from "../../../member/runContext";
 import { memberNamesOf, type Member } from "../../../planning/spec";
+import { runClient } from "../addOns/client";
 import { caCertificateFile, cassandraYamlPath, clientPort, dataPath, deriveProviderRoleLogins } from "../configuration";
-import { nodetoolCommand } from "../nodetool";
+import { nodetoolCommand, systemKeyspaces } from "../nodetool";
 import type { Options } from "../options";
 
 /** Waits until a member has built its indexes and views, and compares what it serves with the backup's record. */
@@ -20,6 +21,23 @@ async function checkMember(cluster: RunContext<Options>, member: Member): Promis
     description: "the indexes and views to be built",
   });
   if (remark) guest.log(remark);
+}
+
+/**
+ * Returns the arguments of `nodetool` that name the tables and views of each keyspace. It leaves out those whose schema
+ * disables compaction, because `enableautocompaction` would override that.
+ */
+async function compactedTables(cluster: RunContext<Options>): Promise<string[][]> {
+  const statements = ["table", "view"].map(
+    (kind) => `SELECT JSON keyspace_name, ${kind}_name AS name, compaction FROM system_schema.${kind}s`,
+  );
+  type Row = { keyspace_name: string; name: string; compaction: { enabled?: string } };
+  const { rows } = await runClient<Row[][]>(cluster, cluster.spec.members[0]!, "probe", { statements });
+  const tables = new Map<string, string[]>();
+  for (const { keyspace_name: keyspace, name, compaction } of rows.flat())
+    if (!systemKeyspaces.includes(keyspace) && compaction.enabled?.toLowerCase() !== "false")
+      tables.set(keyspace, [...(tables.get(keyspace) ?? ["--", keyspace]), name]);
+  return [...tables.values()];
 }
 
 export const backupSupport: BackupSupport<Options> = {
@@ -51,11 +69,14 @@ export const backupSupport: BackupSupport<Options> = {
     const { spec, guest } = cluster;
     const guests = await Promise.all(memberNamesOf(spec).map(guest));
     const addresses = spec.members.map(({ address }) => address);
-    const tellAll = (command: string) => Promise.all(guests.map((each) => each.run(nodetoolCommand(command))));
+    const tables = step === "load" ? await compactedTables(cluster) : [];
+    const tellAll = async (command: string) => {
+      for (const words of tables) await Promise.all(guests.map((each) => each.run(nodetoolCommand(command, ...words))));
+    };
     await Promise.all(guests.map((each) => closePort(each, clientPort, addresses)));
-    if (step === "load") await tellAll("disableautocompaction");
+    await tellAll("disableautocompaction");
     await runOnMembers();
-    if (step === "load") await tellAll("enableautocompaction");
+    await tellAll("enableautocompaction");
     // One member creates the indexes and views, but all build them, and at the same time.
     if (step === "create-indexes") for (const member of spec.members) await checkMember(cluster, member);
   },
