@@ -3,6 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import {
   GaleraCluster,
   Locality,
+  type BackupArgs,
   type GaleraVendor,
   type PackagesArgs,
   type RolloutArgs,
@@ -48,6 +49,7 @@ const orders = new GaleraCluster("orders", {
   maintenance: config.getBoolean("maintenance"),
   rootPassword: config.get("rootPassword"),
   formerPasswords: config.getObject<string[]>("formerPasswords"),
+  backup: config.getObject<BackupArgs>("backup"),
   allowedCidrs: [`${config.require("client")}/32`],
   access: { user: "debian", privateKey: readFileSync(config.require("privateKeyFile"), "utf8") },
   deletionProtection: config.getBoolean("deletionProtection"),
