@@ -24,6 +24,8 @@ describe("backups of a MariaDB server that gets another major version and system
   }
 
   it("verifies a backup of 10.11", async () => {
+    // The model with which the probe compares each step has no backups.
+    delete fixture.stack.env.NODE_OPTIONS;
     const backup = JSON.stringify({ to: (await s3Stores())[0], password, verify: "daily" });
     const allowUnsafe = ["under-three-members"];
     await fixture.setConfig({ members: 1, allowUnsafe, volumeSize: 4, configuration: workloadSettings, backup });
