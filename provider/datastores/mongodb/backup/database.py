@@ -14,6 +14,7 @@ import evidence
 import files
 import identity
 import inventory
+import locking
 import oplog
 from commands import extract, run, wait_until
 from datastore import Content, Datastore
@@ -25,8 +26,6 @@ from servers import TEMPORARY_HOST, own_server
 from source import Source
 from uploader import Uploader
 
-# Exists while this agent may hold the server's fsync lock.
-LOCKED = files.RUNTIME / "mongodb-locked"
 MAX_LAG_SECONDS = 60
 
 
@@ -115,9 +114,8 @@ class Database(Datastore):
         Clones the files while the server is locked, which takes seconds on XFS. Returns their last oplog entry, and a
         position before the entries that have not taken effect in them.
         """
-        LOCKED.touch()
         try:
-            client.admin.command("fsync", lock=True)
+            locking.lock(client)
             applied = oplog.newest_entry(client)
             # From version 8.0 on, a secondary writes entries well before it applies them.
             written = client.admin.command("replSetGetStatus")["optimes"].get("writtenOpTime", applied)
@@ -138,12 +136,7 @@ class Database(Datastore):
             self.release()
 
     def release(self) -> None:
-        if not LOCKED.exists():
-            return
-        with own_server(self.options) as client:
-            if client.admin.command("currentOp", 1, active=False).get("fsyncLock"):
-                client.admin.command("fsyncUnlock")
-        LOCKED.unlink()
+        locking.unlock(self.options)
 
     def combine(self, parts: dict[str, Json], is_late: bool) -> Json | None:
         if not parts.keys() >= self.settings["parts"].keys():

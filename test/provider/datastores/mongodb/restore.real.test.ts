@@ -44,6 +44,23 @@ for (const version of variants<Major>(["8.0", "7.0"]))
       equal((await statisticsOf(shopOf(restored))).size, (await statisticsOf(shop)).size);
     });
 
+    slow("lets clients write while the backup of a primary waits for an open transaction", async () => {
+      const { source, shop, target } = await backedUp();
+      const session = source.client().startSession();
+      session.startTransaction();
+      await items(shop).insertOne({ _id: -1 }, { session });
+      const backup = source.backUp();
+      backup.catch(String);
+      const admin = source.client().db("admin");
+      await eventually("the request for the lock", async () => (await admin.command({ currentOp: 1 })).fsyncLock);
+      // A transaction that spans shards needs such a write before it can end.
+      await items(shop).insertOne({ _id: -2 }, { maxTimeMS: 10_000 });
+      await session.commitTransaction();
+      const restored = await target();
+      await restored.restore({ at: await backup });
+      equal(await items(shopOf(restored)).countDocuments(), 1002);
+    });
+
     slow("replays the largest and the deepest documents, and more entries than the oplog holds", async () => {
       const { source, shop, target } = await backedUp({ configuration: { "replication.oplogSizeMB": 30 } });
       const largest = (_id: number, letter: string) => ({
