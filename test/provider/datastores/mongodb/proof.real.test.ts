@@ -87,7 +87,11 @@ for (const version of ["8.0", "7.0"] satisfies Major[])
     afterEach(() => LoopbackCluster.destroyAll());
 
     slow("passes for a secondary under writes, and fails once an entry is changed or lost", async () => {
-      const cluster = await LoopbackCluster.create({ members: ["db-rs-1", "db-rs-2"], version });
+      const cluster = await LoopbackCluster.create({
+        members: ["db-rs-1", "db-rs-2"],
+        version,
+        backup: { verify: "daily" },
+      });
       await createCollections(cluster.client());
       const [name, { agents }] = [await twoBackups(cluster), cluster];
       deepEqual(await prove(agents, name), ["proven"]);
@@ -99,7 +103,7 @@ for (const version of ["8.0", "7.0"] satisfies Major[])
       );
       await changeShippedEntries(agents[0]!, "to-be-forgotten", "entry = None");
       match((await prove(agents, name))[0]!, /the content of admin.system.users/);
-      match(String((await agents[0]!.report()).problems), /proof/);
+      match(String((await agents[0]!.report()).problems), /failed their proof: .*admin.system.users/);
     });
 
     slow(
