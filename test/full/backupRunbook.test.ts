@@ -87,7 +87,9 @@ pulumi up --yes --diff; pulumi preview --refresh --expect-no-changes; pulumi sta
     const { all } = await shell(laterSteps.join("\n"));
     match(all!, /\[orders\] download orders-1/);
     match(all!, /\|\s+4711 \|/);
-    match(all!, /last backup: .*\nall healthy/);
+    // A warning, such as one about pending security updates, may come between these lines.
+    const [status = ""] = /^last backup: .*(\n.*){0,5}/m.exec(all!) ?? [];
+    match(status, /^last backup: .*\n(! .*\n)*all healthy/);
     await shell("pulumi preview --refresh --expect-no-changes");
   });
 });
