@@ -15,6 +15,7 @@ import {
 } from "../../../../provider/datastores/cassandra/configuration";
 import { optionsSchema } from "../../../../provider/datastores/cassandra/options";
 import { newAuthority, newLeafCertificate } from "../../../../provider/security/certificates";
+import { waitUntil } from "../../../../provider/waiting";
 import { cached } from "../../../../tools/cache";
 import { cassandraRepository, type Major } from "../../../../tools/cassandra";
 import { unpackDebianPackage } from "../../../../tools/unpacked";
@@ -154,8 +155,17 @@ export class LoopbackRing {
       this.servers.push(server);
       await this.waitForLogin(index);
     }
+    if (this.members.length > 1) await Promise.all(this.members.map((_, index) => this.waitForRing(index)));
     this.client = this.clientOf(0, login);
     return this;
+  }
+
+  /** Until a member sees all others as up, it sends them neither rows nor changes of the schema. */
+  private waitForRing(index: number): Promise<void> {
+    return waitUntil("the members to see each other", { seconds: 120, every: 500, log: () => undefined }, async () => {
+      const { stdout } = await execa(this.path(index, "bin/nodetool"), ["status"], { env: this.environments[index] });
+      return stdout.match(/^UN /gm)?.length === this.members.length || stdout;
+    });
   }
 
   private async waitForLogin(index: number): Promise<void> {
