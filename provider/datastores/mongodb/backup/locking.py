@@ -18,8 +18,8 @@ ATTEMPT_SECONDS = [1] * 30 + [10]
 
 def lock(client: MongoClient) -> None:
     """
-    On a primary, the request waits for open transactions, and all new writes wait for the request. A transaction that
-    spans shards needs a new write to end, so a request without a time limit can block the shard for ever.
+    On a primary, the request waits for open transactions, and in 7.0 all new writes wait for the request. A transaction
+    that spans shards needs a new write to end, so a request without a time limit can block the shard for ever.
     """
     LOCKED.touch()
     # This leaves little to write under the lock.

@@ -53,7 +53,7 @@ for (const version of variants<Major>(["8.0", "7.0"]))
       backup.catch(String);
       const admin = source.client().db("admin");
       await eventually("the request for the lock", async () => (await admin.command({ currentOp: 1 })).fsyncLock);
-      // A transaction that spans shards needs such a write before it can end.
+      // In 7.0, this waits behind the request. A transaction that spans shards needs such a write before it can end.
       await items(shop).insertOne({ _id: -2 }, { maxTimeMS: 10_000 });
       await session.commitTransaction();
       const restored = await target();
