@@ -71,7 +71,9 @@ export class Lab {
     await (name === "empty" ? this.install() : this.prepare(s3, "empty", async () => undefined));
     const result = await fill();
     const { key } = JSON.parse(readFileSync(file, "utf8")) as { key: object };
-    const data = new Map(readdirSync(this.data).map((path) => [path, readFileSync(join(this.data, path))]));
+    // An empty store says nothing about the data, which each test writes itself.
+    const paths = name === "empty" ? [] : readdirSync(this.data);
+    const data = new Map(paths.map((path) => [path, readFileSync(join(this.data, path))]));
     prepared.set(id, { objects: copyOf(s3.objects), data, key, result: structuredClone(result) });
     return result;
   }
