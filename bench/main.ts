@@ -9,14 +9,12 @@ import { features } from "./features";
 import { throwIfInterrupted, handleSignals, interrupted } from "./interruption";
 import { phases } from "./phases";
 import { previews } from "./previews";
-import { replay } from "./replay";
 import { memory, tuning } from "./tuning";
 
 const folder = `${devcloud}.bench`;
 const log = (line: string) => console.error(line);
 const remove = () => rmSync(folder, { recursive: true, force: true });
-const withoutCloud: Record<string, () => Promise<string>> = { downloads, replay };
-const parts = { cluster, features, previews, phases, tuning, memory, ...withoutCloud };
+const parts = { cluster, features, previews, phases, tuning, memory, downloads };
 
 /** Runs the named benchmarks. Prints the results as Markdown to standard output, and progress to standard error. */
 async function bench(named: string[]): Promise<void> {
@@ -53,10 +51,8 @@ async function main(named: string[]): Promise<void> {
     throw new Error(
       `cannot run the unknown benchmark ${unknown.join(", ")}. Name any of ${Object.keys(parts).join(", ")}, or none to run all`,
     );
-  if (named.length > 0 && named.every((name) => name in withoutCloud)) {
-    for (const name of named) console.log(`${await withoutCloud[name]!()}\n`);
-    return;
-  }
+  // This benchmark needs no cloud.
+  if (named.join() === "downloads") return console.log(await downloads());
   await checkHostRequirements(log);
   const release = await reserve(log);
   // Before this point a signal may end the process, because there is nothing to clean up.
