@@ -87,9 +87,7 @@ pulumi up --yes --diff; pulumi preview --refresh --expect-no-changes; pulumi sta
     const { all } = await shell(laterSteps.join("\n"));
     match(all!, /\[orders\] download orders-1/);
     match(all!, /\|\s+4711 \|/);
-    // A warning, such as one about pending security updates, may come between these lines.
-    const [status = ""] = /^last backup: .*(\n.*){0,5}/m.exec(all!) ?? [];
-    match(status, /^last backup: .*\n(! .*\n)*all healthy/);
+    match(all!, /last backup: .*\nall healthy/, `the output ends with:\n${all!.slice(-6000)}`);
     await shell("pulumi preview --refresh --expect-no-changes");
   });
 });
